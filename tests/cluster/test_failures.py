@@ -54,11 +54,17 @@ class Failures(ClaimCase):
         pod = objects.pod(self.name, "sleep infinity", {PATH: claim.name})
         pod["spec"]["schedulingGates"] = [{"name": "case/target"}]
         self.create(pod)
-        target = claim.pod_target(self.pod()["metadata"]["uid"])
+        uid = self.pod()["metadata"]["uid"]
+        target = claim.pod_target(uid)
         self.addCleanup(self.stage.node.run, f"chattr -i {target}; rm --force {target}")
-        # kubelet tries to remove what is at the target of a publication that failed.
-        self.stage.node.shell(f"mkdir --parents $(dirname {target}) && touch {target} && "
-                              f"chattr +i {target}")
+        # kubelet does not know the pod yet, so it removes the pod's directories unless they hold a
+        # file. They are made beside kubelet's `pods`, and one rename brings them in with the file.
+        # The file is immutable, because kubelet removes the target of a publication that failed.
+        pods, below = target.split(f"/{uid}/")
+        draft = f"{pods}-{uid}"
+        self.stage.node.shell(
+            f"mkdir --parents $(dirname {draft}/{below}) && touch {draft}/{below} && "
+            f"chattr +i {draft}/{below} && mv --no-target-directory {draft} {pods}/{uid}")
         self.stage.plane.kubectl("patch", "pod", self.name, "--type=json",
                                  '--patch=[{"op": "remove", "path": "/spec/schedulingGates"}]')
         # The reconciler does not write a state that ends while it writes.

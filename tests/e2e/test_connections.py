@@ -20,7 +20,8 @@ from .logical_volume import GROUP, LEGACY_GROUP
 _SILENCE_SECONDS = 90 + 30 + 10
 # Keepalive of the watch, then the first write is not acknowledged.
 _DEAD_PEER_SECONDS = 60 + 20 + 10
-_READY_SECONDS = 10.0
+# Well below the minute after which a bookmark would bring readiness back, too.
+_READY_SECONDS = 30.0
 
 
 def port_of(url: str) -> int:

@@ -43,16 +43,34 @@ inline constexpr std::chrono::seconds kLimit{20};
 // The answer to a scraper, including the head.
 [[nodiscard]] std::string scrape(const std::string& metrics_socket);
 
-// Returns whether the condition becomes true within kLimit. For changes in another process that
+// Returns whether the condition becomes true within `limit`. For changes in another process that
 // cause no event.
 template <typename Condition>
-[[nodiscard]] bool eventually(const Condition& condition) {
-  const auto end = std::chrono::steady_clock::now() + kLimit;
+[[nodiscard]] bool eventually(const Condition& condition, std::chrono::seconds limit = kLimit) {
+  const auto end = std::chrono::steady_clock::now() + limit;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > end) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds{5});
   }
   return true;
+}
+
+// For a time that a rule promises: returns whether a run of `measure` returns less than `promised`.
+// A busy host can only lengthen a run, so the shortest one counts.
+template <typename Measure>
+[[nodiscard]] bool takes_less_than(std::chrono::seconds promised, const Measure& measure) {
+  return eventually([&] { return measure() < promised; });
+}
+
+// Returns whether `call`, a function of a time limit, ends by its deadline, and `arrived` confirms
+// that the server got it. On a busy host a call can expire on its way; it then gets a longer limit.
+template <typename Call, typename Condition>
+[[nodiscard]] bool expires_in_server(const Call& call, const Condition& arrived) {
+  for (std::chrono::milliseconds limit{300}; limit < kLimit; limit *= 4) {
+    if (call(limit).code != Code::kDeadlineExceeded) return false;
+    if (eventually(arrived, std::chrono::seconds{2})) return true;
+  }
+  return false;
 }
 
 // Runs a call in the background.

@@ -117,7 +117,7 @@ TEST_CASE("waiting calls end with UNAVAILABLE when the supervisor dies [P-STOP-4
   const auto node = start_node_with_metrics();
   Waiting waiting{*node};
   node->close_control_channel();
-  CHECK(node->wait_for_exit(5s) == 0);
+  CHECK(node->wait_for_exit(kLimit) == 0);
   const std::string faults = waiting.faults("STOPPING");
   CAPTURE(faults);
   CHECK(faults.empty());
@@ -130,7 +130,7 @@ TEST_CASE("waiting calls end with UNAVAILABLE when the supervisor dies during a 
   REQUIRE(node->send_stop());
   CHECK_FALSE(node->wait_for_exit(300ms));
   node->close_control_channel();
-  CHECK(node->wait_for_exit(5s) == 0);
+  CHECK(node->wait_for_exit(kLimit) == 0);
   const std::string faults = waiting.faults("STOPPING");
   CAPTURE(faults);
   CHECK(faults.empty());
@@ -140,7 +140,7 @@ TEST_CASE("waiting calls end with UNAVAILABLE when the server is killed [P-STOP-
   const auto node = start_node_with_metrics();
   Waiting waiting{*node};
   node->kill_server();
-  REQUIRE(node->wait_for_exit(5s));
+  REQUIRE(node->wait_for_exit(kLimit));
   const std::string faults = waiting.faults("");
   CAPTURE(faults);
   CHECK(faults.empty());

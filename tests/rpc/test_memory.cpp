@@ -59,7 +59,7 @@ void attack(fakes::FakeNode& node, const std::string& socket, const std::string&
                       .requests_per_connection = 2,
                       .announced = 4U << 20U,
                       .sent = 5U << 19U}};
-  const auto attack = begin([&half_sent] { half_sent.send(kSentBytes, 60s); });
+  const auto attack = begin([&half_sent] { half_sent.send(kSentBytes, 240s); });
   int tries = 0;
   int served = 0;
   int changed = 0;
@@ -134,14 +134,18 @@ TEST_CASE("the log has a part of a caller's calls, and the number of the others 
       std::chrono::ceil<std::chrono::seconds>(std::chrono::steady_clock::now() - begin).count();
   // Reported within 10 s, and when lvmd stops.
   REQUIRE(node->send_stop());
-  REQUIRE(node->wait_for_exit(5s) == 0);
+  REQUIRE(node->wait_for_exit(kLimit) == 0);
   const std::string log = node->log();
   const auto written = count_of(log, "device-class not found: missing");
   CHECK(written >= 10);
   CHECK(written <= static_cast<std::size_t>(10 * (seconds + 1)));
   INFO(log);
-  CHECK(log.find(fmt::format("uid {}: suppressed {} log entries", ::geteuid(), kCalls - written)) !=
-        std::string::npos);
+  // A periodic report can fall between the calls.
+  const std::string report = fmt::format("uid {}: suppressed ", ::geteuid());
+  std::size_t suppressed = 0;
+  for (auto at = log.find(report); at != std::string::npos; at = log.find(report, at + 1))
+    suppressed += std::stoul(log.substr(at + report.size()));
+  CHECK(suppressed == kCalls - written);
 }
 
 // The supervisor sends a ping every 5 s. A server that keeps some bytes of each grows without limit

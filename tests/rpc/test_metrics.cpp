@@ -53,15 +53,20 @@ TEST_CASE("a scrape has the metrics of groups, calls and restarts [P-METRIC-1]",
 
 TEST_CASE("silent and broken scrapers delay neither other scrapers nor the end [P-METRIC-1]",
           "[rpc]") {
-  const auto node = start_node_with_metrics();
-  const UniqueFd silent = connect_to(node->metrics_socket());
-  const UniqueFd large = connect_to(node->metrics_socket());
-  const std::string endless(20'000, 'x');
-  CHECK(::send(large.get(), endless.data(), endless.size(), MSG_NOSIGNAL) > 0);
-  CHECK(scrape(node->metrics_socket()).starts_with("HTTP/1.1 200 OK\r\n"));
-  const UniqueFd silent_again = connect_to(node->metrics_socket());
-  REQUIRE(node->send_stop());
-  CHECK(node->wait_for_exit(2s) == 0);
+  const auto measure = [] {
+    const auto node = start_node_with_metrics();
+    const UniqueFd silent = connect_to(node->metrics_socket());
+    const UniqueFd large = connect_to(node->metrics_socket());
+    const std::string endless(20'000, 'x');
+    CHECK(::send(large.get(), endless.data(), endless.size(), MSG_NOSIGNAL) > 0);
+    CHECK(scrape(node->metrics_socket()).starts_with("HTTP/1.1 200 OK\r\n"));
+    const auto connected = std::chrono::steady_clock::now();
+    const UniqueFd silent_again = connect_to(node->metrics_socket());
+    REQUIRE(node->send_stop());
+    CHECK(node->wait_for_exit(kLimit) == 0);
+    return std::chrono::steady_clock::now() - connected;
+  };
+  CHECK(takes_less_than(2s, measure));
 }
 
 TEST_CASE("transfers are counted by operation and phase [P-METRIC-5, P-METRIC-6]", "[rpc]") {

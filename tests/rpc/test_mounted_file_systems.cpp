@@ -85,9 +85,10 @@ TEST_CASE("a deadline ends the call, and the growth goes on [P-MOUNT-14, P-MOUNT
   const auto node = node_with_volume();
   Client client{node->socket()};
   node->mounters().hold();
-  CHECK(client.grow_file_system(grow_request("thick", "one"), 300ms).code ==
-        Code::kDeadlineExceeded);
-  REQUIRE(node->mounters().wait_for_jobs(1, kLimit));
+  const auto impatient = [&](std::chrono::milliseconds limit) {
+    return client.grow_file_system(grow_request("thick", "one"), limit);
+  };
+  REQUIRE(expires_in_server(impatient, [&] { return node->mounters().wait_for_jobs(1, 0s); }));
   CHECK(client.list("thick").ok());
   REQUIRE(node->mounters().release());
   CHECK(client.grow_file_system(grow_request("thick", "one")).ok());
@@ -155,7 +156,10 @@ TEST_CASE("a usage that hangs delays no other call [P-MOUNT-14, P-MOUNT-18]", "[
   Client client{node->socket()};
   REQUIRE(client.create(create_request("thick", "two", kExtent)).ok());
   node->mounters().hold();
-  CHECK(client.usage(usage_request("thick", "one"), 300ms).code == Code::kDeadlineExceeded);
+  const auto impatient = [&](std::chrono::milliseconds limit) {
+    return client.usage(usage_request("thick", "one"), limit);
+  };
+  REQUIRE(expires_in_server(impatient, [&] { return node->mounters().wait_for_jobs(1, 0s); }));
   auto hanging = begin([&] { return client.usage(usage_request("thick", "one")); });
   REQUIRE(node->mounters().wait_for_jobs(2, kLimit));
   CHECK(client.list("thick").ok());

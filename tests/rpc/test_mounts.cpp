@@ -255,8 +255,10 @@ TEST_CASE("a hanging mount delays no other call, and a deadline ends its call [P
   node->mounters().hold();
   auto patient = begin([&] { return client.mount(mount_request("thick", "one")); });
   REQUIRE(node->mounters().wait_for_jobs(1, kLimit));
-  CHECK(client.mount(mount_request("thick", "one"), 300ms).code == Code::kDeadlineExceeded);
-  REQUIRE(node->mounters().wait_for_jobs(2, kLimit));
+  const auto impatient = [&](std::chrono::milliseconds limit) {
+    return client.mount(mount_request("thick", "one"), limit);
+  };
+  REQUIRE(expires_in_server(impatient, [&] { return node->mounters().wait_for_jobs(2, 0s); }));
   CHECK(client.list("thick").ok());
   CHECK(client.create(create_request("thick", "two", kExtent)).ok());
   // The server logs the end of the second call when it has ended it.
@@ -300,7 +302,7 @@ TEST_CASE("a hanging mount does not delay the server's end [P-MOUNT-14, P-STOP-2
   auto hanging = begin([&] { return client.mount(mount_request("thick", "one")); });
   REQUIRE(node->mounters().wait_for_jobs(1, kLimit));
   REQUIRE(node->send_stop());
-  CHECK(node->wait_for_exit(2s) == 0);
+  CHECK(node->wait_for_exit(kLimit) == 0);
   const auto answer = hanging.get();
   CHECK(answer.code == Code::kUnavailable);
   CHECK(answer.reason == "STOPPING");

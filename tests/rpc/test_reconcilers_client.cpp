@@ -23,9 +23,14 @@ TEST_CASE("lvmd finishes a call that timed out, and the next attempt finds the r
   const auto service = reconciler::make_lvmd_client(node->socket(), 500ms);
   const reconciler::VolumeName volume{.name = "one", .device_class = "thick"};
   worker.hold();
-  const auto late = service->create(volume, "", {static_cast<std::uint64_t>(kExtent)}, "", "");
-  REQUIRE_FALSE(late);
-  CHECK(late.error().code == Code::kDeadlineExceeded);
+  // On a busy host a call can expire before the server has it.
+  const auto expires_in_worker = [&] {
+    const auto late = service->create(volume, "", {static_cast<std::uint64_t>(kExtent)}, "", "");
+    REQUIRE_FALSE(late);
+    CHECK(late.error().code == Code::kDeadlineExceeded);
+    return worker.wait_for_requests(1, 2s);
+  };
+  REQUIRE(eventually(expires_in_worker));
   worker.release();
   CHECK(eventually([&] {
     const auto found = service->find(volume);

@@ -209,7 +209,7 @@ TEST_CASE("a transfer is watched to its end [R-ONLINE-7]", "[rpc]") {
 
 TEST_CASE("an unused socket is reported as unreachable, and a stop ends every call [R-FAIL-9]",
           "[rpc]") {
-  const auto nobody = reconciler::make_transfer_client("/nonexistent/lvmd.sock", 2s);
+  const auto nobody = reconciler::make_transfer_client("/nonexistent/lvmd.sock", 20s);
   const auto told = nobody->get({Operation::kBackup, "uid-s"});
   REQUIRE_FALSE(told.has_value());
   CHECK(told.error().reason == reconciler::own_reason::kLvmdUnreachable);

@@ -152,6 +152,7 @@ TEST_CASE(
   }
   SECTION("the group is unavailable") {
     REQUIRE(stage.node->set_trouble(kGroup, make_error(Code::kUnavailable, "away")));
+    REQUIRE(eventually([&] { return !stage.client.list("thin").ok(); }));
     stage.end(kRestore, v1::PHASE_SUCCEEDED);
     std::this_thread::sleep_for(1500ms);
     CHECK(stage.shown().phase() == v1::PHASE_RUNNING);

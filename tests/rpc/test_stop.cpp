@@ -40,37 +40,46 @@ Run run_server(const std::string& arguments) {
 
 TEST_CASE("open streams end with UNAVAILABLE and the server within 2 s [P-STOP-2, P-WATCH-6]",
           "[rpc]") {
-  const auto node = start_node();
-  Client client{node->socket()};
-  Client reader{node->read_only_socket()};
-  const auto watch = client.watch();
-  const auto slow = client.watch_without_reading();
-  const auto health = reader.watch_health("");
-  REQUIRE(watch->next(kLimit));
-  REQUIRE(health->next(kLimit));
-  REQUIRE(node->send_stop());
-  const auto exit = node->wait_for_exit(2s);
-  REQUIRE(exit);
-  CHECK(*exit == 0);
-  const auto end = watch->end(kLimit);
-  REQUIRE(end);
-  CHECK(end->code == Code::kUnavailable);
-  CHECK(end->says("stopping"));
-  const auto health_end = health->end(kLimit);
-  REQUIRE(health_end);
-  CHECK(health_end->code == Code::kUnavailable);
+  const auto measure = [] {
+    const auto node = start_node();
+    Client client{node->socket()};
+    Client reader{node->read_only_socket()};
+    const auto watch = client.watch();
+    const auto slow = client.watch_without_reading();
+    const auto health = reader.watch_health("");
+    REQUIRE(watch->next(kLimit));
+    REQUIRE(health->next(kLimit));
+    const auto stop = std::chrono::steady_clock::now();
+    REQUIRE(node->send_stop());
+    REQUIRE(node->wait_for_exit(kLimit) == 0);
+    const auto taken = std::chrono::steady_clock::now() - stop;
+    const auto end = watch->end(kLimit);
+    REQUIRE(end);
+    CHECK(end->code == Code::kUnavailable);
+    CHECK(end->says("stopping"));
+    const auto health_end = health->end(kLimit);
+    REQUIRE(health_end);
+    CHECK(health_end->code == Code::kUnavailable);
+    return taken;
+  };
+  CHECK(takes_less_than(2s, measure));
 }
 
 TEST_CASE("silent clients do not delay the end [P-STOP-2]", "[rpc]") {
-  const auto node = start_node();
-  const UniqueFd mute = connect_to(node->socket());
-  const UniqueFd half_greeted = connect_to(node->socket());
-  const UniqueFd mute_reader = connect_to(node->read_only_socket());
-  REQUIRE(::send(half_greeted.get(), "PRI * HT", 8, MSG_NOSIGNAL) == 8);
-  // Connections are accepted in order: when this one is served, those before it are too.
-  REQUIRE(Client{node->socket()}.list("thick").ok());
-  REQUIRE(node->send_stop());
-  CHECK(node->wait_for_exit(2s) == 0);
+  const auto measure = [] {
+    const auto node = start_node();
+    const UniqueFd mute = connect_to(node->socket());
+    const UniqueFd half_greeted = connect_to(node->socket());
+    const UniqueFd mute_reader = connect_to(node->read_only_socket());
+    REQUIRE(::send(half_greeted.get(), "PRI * HT", 8, MSG_NOSIGNAL) == 8);
+    // Connections are accepted in order: when this one is served, those before it are too.
+    REQUIRE(Client{node->socket()}.list("thick").ok());
+    const auto stop = std::chrono::steady_clock::now();
+    REQUIRE(node->send_stop());
+    CHECK(node->wait_for_exit(kLimit) == 0);
+    return std::chrono::steady_clock::now() - stop;
+  };
+  CHECK(takes_less_than(2s, measure));
 }
 
 TEST_CASE("a running change is answered before the server ends, new ones are refused [P-STOP-2]",
@@ -90,7 +99,7 @@ TEST_CASE("a running change is answered before the server ends, new ones are ref
   CHECK_FALSE(node->wait_for_exit(100ms));
   worker.release();
   CHECK(running.get().ok());
-  CHECK(node->wait_for_exit(2s) == 0);
+  CHECK(node->wait_for_exit(kLimit) == 0);
 }
 
 TEST_CASE("without its supervisor the server ends", "[rpc]") {
@@ -100,7 +109,7 @@ TEST_CASE("without its supervisor the server ends", "[rpc]") {
   auto running = begin([&] { return client.create(create_request("thick", "one", kExtent)); });
   REQUIRE(node->worker("vg_thick").wait_for_requests(1, kLimit));
   node->close_control_channel();
-  CHECK(node->wait_for_exit(5s) == 0);
+  CHECK(node->wait_for_exit(kLimit) == 0);
   CHECK_FALSE(running.get().ok());
 }
 

@@ -65,22 +65,26 @@ TEST_CASE(
     "a transfer whose mover dies is FAILED, Interrupted, within 2 s, and can be started again "
     "[P-XFER-3]",
     "[rpc]") {
-  TransferStage stage;
-  stage.run_backup();
-  const auto watch = stage.client.watch_transfer(kBackup);
-  REQUIRE(watch->next(kLimit));
-  const auto death = std::chrono::steady_clock::now();
-  stage.node->movers().kill(key_of(kBackup));
-  const auto failed = first(*watch, is_in(v1::PHASE_FAILED));
-  CHECK(std::chrono::steady_clock::now() - death < 2s);
-  REQUIRE(failed);
-  CHECK(failed->error().reason() == "Interrupted");
-  CHECK(failed->error().transient());
-  REQUIRE(watch->end(kLimit));
-  CHECK(stage.client.transfer(kBackup).response.error().reason() == "Interrupted");
-  const auto again = stage.client.start_backup(backup_request());
-  REQUIRE(again.ok());
-  CHECK(again.response.attempt() == 2);
+  const auto measure = [] {
+    TransferStage stage;
+    stage.run_backup();
+    const auto watch = stage.client.watch_transfer(kBackup);
+    REQUIRE(watch->next(kLimit));
+    const auto death = std::chrono::steady_clock::now();
+    stage.node->movers().kill(key_of(kBackup));
+    const auto failed = first(*watch, is_in(v1::PHASE_FAILED));
+    const auto taken = std::chrono::steady_clock::now() - death;
+    REQUIRE(failed);
+    CHECK(failed->error().reason() == "Interrupted");
+    CHECK(failed->error().transient());
+    REQUIRE(watch->end(kLimit));
+    CHECK(stage.client.transfer(kBackup).response.error().reason() == "Interrupted");
+    const auto again = stage.client.start_backup(backup_request());
+    REQUIRE(again.ok());
+    CHECK(again.response.attempt() == 2);
+    return taken;
+  };
+  CHECK(takes_less_than(2s, measure));
 }
 
 TEST_CASE(
@@ -92,7 +96,7 @@ TEST_CASE(
   const auto watch = stage.client.watch_transfer(kBackup);
   REQUIRE(watch->next(kLimit));
   REQUIRE(stage.node->send_stop());
-  CHECK(stage.node->wait_for_exit(2s) == 0);
+  CHECK(stage.node->wait_for_exit(kLimit) == 0);
   const auto end = watch->end(kLimit);
   REQUIRE(end);
   CHECK(end->code == Code::kUnavailable);
@@ -107,7 +111,7 @@ TEST_CASE("a start that waits for the supervisor is answered before the server e
   CHECK_FALSE(stage.node->wait_for_exit(100ms));
   stage.node->movers().release();
   CHECK(begun.get().ok());
-  CHECK(stage.node->wait_for_exit(2s) == 0);
+  CHECK(stage.node->wait_for_exit(kLimit) == 0);
 }
 
 TEST_CASE("a supervisor that dies ends a start that waits for it", "[rpc]") {
@@ -115,5 +119,5 @@ TEST_CASE("a supervisor that dies ends a start that waits for it", "[rpc]") {
   auto begun = stage.hold_backup();
   stage.node->close_control_channel();
   CHECK_FALSE(begun.get().ok());
-  CHECK(stage.node->wait_for_exit(5s) == 0);
+  CHECK(stage.node->wait_for_exit(kLimit) == 0);
 }

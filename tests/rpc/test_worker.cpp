@@ -34,13 +34,13 @@ TEST_CASE(
     CHECK(client.list("thick").ok());
     CHECK(client.free_bytes("thin").ok());
     CHECK(client.create(create_request("striped", "three", kExtent)).ok());
-    CHECK(client.health("vg/vg_thick").response == Health::kNotServing);
+    CHECK(eventually([&] { return client.health("vg/vg_thick").response == Health::kNotServing; }));
   }
   SECTION("the successor works") {
     worker.release();
     REQUIRE(node->restart_worker("vg_thick"));
     CHECK(eventually([&] { return client.create(create_request("thick", "one", kExtent)).ok(); }));
-    CHECK(client.health("vg/vg_thick").response == Health::kServing);
+    CHECK(eventually([&] { return client.health("vg/vg_thick").response == Health::kServing; }));
   }
 }
 
@@ -111,10 +111,12 @@ TEST_CASE(
   const auto request = create_request("thick", "one", kExtent);
   auto patient = begin([&] { return client.create(request); });
   REQUIRE(worker.wait_for_requests(1, kLimit));
-  CHECK(client.create(request, 300ms).code == Code::kDeadlineExceeded);
+  const auto impatient = [&](std::chrono::milliseconds limit) {
+    return client.create(request, limit);
+  };
   // The server logs the end of the second call after it got it.
-  REQUIRE(eventually(
-      [&] { return node->log().find("CreateLV vg_thick/one: CANCELLED") != std::string::npos; }));
+  REQUIRE(expires_in_server(
+      impatient, [&] { return node->log().contains("CreateLV vg_thick/one: CANCELLED"); }));
   worker.release();
   CHECK(patient.get().ok());
   CHECK_FALSE(worker.wait_for_requests(2, 300ms));
@@ -126,9 +128,10 @@ TEST_CASE("a change continues after its only caller cancelled the call [P-RUN-4]
   Client client{node->socket()};
   fakes::FakeWorker& worker = node->worker("vg_thick");
   worker.hold();
-  CHECK(client.create(create_request("thick", "one", kExtent), 300ms).code ==
-        Code::kDeadlineExceeded);
-  REQUIRE(worker.wait_for_requests(1, kLimit));
+  const auto impatient = [&](std::chrono::milliseconds limit) {
+    return client.create(create_request("thick", "one", kExtent), limit);
+  };
+  REQUIRE(expires_in_server(impatient, [&] { return worker.wait_for_requests(1, 0s); }));
   worker.release();
   CHECK(eventually([&] { return listed(client, "thick", "one").name() == "one"; }));
 }

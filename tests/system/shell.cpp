@@ -10,9 +10,7 @@
 #include <thread>
 
 namespace lvmd::system_tests {
-namespace {
 
-// How much longer a case waits on an emulated processor than on a real one.
 int time_factor() {
   static const int kFactor = [] {
     std::ifstream file{"/proc/cpuinfo"};
@@ -21,8 +19,6 @@ int time_factor() {
   }();
   return kFactor;
 }
-
-}  // namespace
 
 Done shell(const std::string& command) {
   // Quoted for sh, which popen() runs: bash gets the command as one word.

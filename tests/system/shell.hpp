@@ -22,6 +22,9 @@ struct Done {
 // The case fails when the command does.
 void must(const std::string& command);
 
+// How much longer a case waits on an emulated processor than on a real one.
+[[nodiscard]] int time_factor();
+
 // The usual limit of eventually() for a step of lvmd.
 inline constexpr std::chrono::seconds kStepLimit{30};
 

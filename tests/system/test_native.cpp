@@ -155,7 +155,7 @@ TEST_CASE("growing a group by hand is a message of Watch [P-WATCH-2]", "[system]
   REQUIRE(first);
   must("vgextend -q vg_thick /dev/disk/by-id/virtio-data1");
   std::uint64_t grown = first->free_bytes();
-  while (const auto next = watch->next(std::chrono::seconds{3})) {
+  while (const auto next = watch->next(kStepLimit)) {
     grown = next->free_bytes();
     if (grown > first->free_bytes()) break;
   }

@@ -89,7 +89,7 @@ TEST_CASE("SIGTERM with an open Watch stops lvmd within two seconds [P-STOP-2, H
     return std::stoll(output_of("systemctl show lvmd.service -P " + property + "Monotonic"));
   };
   CHECK(std::chrono::microseconds{at("InactiveEnterTimestamp") - at("ActiveExitTimestamp")} <
-        std::chrono::seconds{2});
+        time_factor() * std::chrono::seconds{2});
   const auto end = watch->end(kCallLimit);
   REQUIRE(end);
   CHECK(end->code == Code::kUnavailable);

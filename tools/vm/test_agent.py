@@ -2,10 +2,11 @@
 
 import os
 import pty
+import signal
 import socket
 import subprocess
 import sys
-import time
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -42,7 +43,7 @@ class AgentTest(unittest.TestCase):
         self.assertEqual(self.bash("kill -9 $$").exit_code, 137)
 
     def test_a_program_that_is_not_there(self) -> None:
-        completed = self.agent.run(["no-such-program"], timeout=5)
+        completed = self.agent.run(["no-such-program"], timeout=20)
         self.assertEqual(completed.exit_code, 127)
         self.assertIn("no-such-program", completed.output)
 
@@ -56,29 +57,35 @@ class AgentTest(unittest.TestCase):
         self.assertEqual(self.bash("echo still here").output, "still here\n")
 
     def test_without_data_the_input_is_empty(self) -> None:
-        self.assertEqual(self.agent.run(["cat"], timeout=5).data, b"")
+        self.assertEqual(self.agent.run(["cat"], timeout=20).data, b"")
 
     def test_output_comes_while_the_command_runs(self) -> None:
-        arrivals: list[tuple[bytes, float]] = []
-        self.bash(
-            "echo early; sleep 1; echo late",
-            on_output=lambda data: arrivals.append((data, time.monotonic())),
-        )
-        self.assertEqual([data for data, _ in arrivals], [b"early\n", b"late\n"])
-        self.assertGreater(arrivals[1][1] - arrivals[0][1], 0.8)
+        seen = Path(self.enterContext(tempfile.TemporaryDirectory())) / "seen"
+        arrivals: list[bytes] = []
+
+        def note(data: bytes) -> None:
+            arrivals.append(data)
+            seen.touch()
+
+        self.bash(f"echo early; until [ -e '{seen}' ]; do sleep 0.02; done; echo late",
+                  on_output=note)
+        self.assertEqual(arrivals, [b"early\n", b"late\n"])
 
     def test_time_runs_out_and_the_agent_stays_usable(self) -> None:
         for stubborn in ("", "trap '' TERM; "):
-            completed = self.bash(stubborn + "echo begun; while :; do sleep 1; done", timeout=0.5)
-            self.assertEqual((completed.exit_code, completed.timed_out), (124, True))
+            # On a busy host the time can run out before bash has begun.
+            for timeout in (0.5, 4, 20):
+                completed = self.bash(stubborn + "echo begun; while :; do sleep 1; done", timeout)
+                self.assertEqual((completed.exit_code, completed.timed_out), (124, True))
+                if completed.output:
+                    break
             self.assertTrue(completed.output.startswith("begun\n"))
         self.assertEqual(self.bash("echo next").output, "next\n")
 
     def test_a_process_left_behind_does_not_hold_up_the_end(self) -> None:
-        start = time.monotonic()
-        completed = self.bash("sleep 5 & echo done")
-        self.assertEqual((completed.exit_code, completed.output), (0, "done\n"))
-        self.assertLess(time.monotonic() - start, 3)
+        completed = self.bash("sleep 600 & echo $!")
+        self.assertEqual((completed.exit_code, completed.timed_out), (0, False))
+        os.kill(int(completed.output), signal.SIGKILL)
 
     def test_frames_of_another_kind_in_the_output_are_only_output(self) -> None:
         self.assertEqual(self.bash(r"printf 'x\0\0\0\2{}H\0\0\0\0'").data, b"x\0\0\0\2{}H\0\0\0\0")

@@ -45,7 +45,10 @@ class MachineTest(unittest.TestCase):
         self.assertEqual(self.shell("hostname"), "vm")
 
     def test_the_clock_is_the_hosts(self) -> None:
-        self.assertAlmostEqual(float(self.shell("date +%s.%N")), time.time(), delta=5)
+        before = time.time()
+        guest = float(self.shell("date +%s.%N"))
+        self.assertGreater(guest, before - 5)
+        self.assertLess(guest, time.time() + 5)
 
     def test_the_share_is_readable(self) -> None:
         self.assertEqual(self.shell("cat /mnt/greeting"), "hello")

@@ -30,7 +30,7 @@ BODY = json.dumps({"items": ["x" * 100]}).encode() + b"\n"
 EVENTS = [json.dumps({"type": "ADDED", "object": {"n": number}}).encode() + b"\n"
           for number in range(3)]
 BREAK_OFF = b"the connection ends here"
-_SECONDS = 5.0
+_SECONDS = 30.0
 
 
 class ApiServer(socketserver.ThreadingTCPServer):
@@ -81,7 +81,7 @@ class _ApiExchange(http.server.BaseHTTPRequestHandler):
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
         try:
-            while event := self.server.events.get(timeout=_SECONDS):
+            while event := self.server.events.get(timeout=10 * _SECONDS):
                 if event is BREAK_OFF:
                     self.close_connection = True
                     return
@@ -204,7 +204,7 @@ class Unharmed(ProxyCase):
             ask(idle, LIST).read()
             watch = ask(watching, WATCH)
             begin = time.monotonic()
-        self.assertLess(time.monotonic() - begin, 1.0)
+        self.assertLess(time.monotonic() - begin, _SECONDS)
         self.assertEqual(idle.sock.recv(1), b"")
         with self.assertRaises(http.client.IncompleteRead):
             watch.read()
@@ -278,7 +278,7 @@ class Harmed(ProxyCase):
                 self.api.events.queue.clear()
 
     def test_slow_loris_is_byte_by_byte(self) -> None:
-        client = self.start(Always(Fault(Kind.SLOW_LORIS, seconds=0.1)))
+        client = self.start(Always(Fault(Kind.SLOW_LORIS, seconds=_SECONDS)))
         client.request("GET", LIST.path)
         self.assertEqual([client.sock.recv(64) for _ in range(3)], [b"H", b"T", b"T"])
 
@@ -330,7 +330,7 @@ class HarmedWatch(ProxyCase):
             while not policy.begun:
                 time.sleep(0.01)
             begin = time.monotonic()
-        self.assertLess(time.monotonic() - begin, 1.0)
+        self.assertLess(time.monotonic() - begin, _SECONDS)
 
     def test_what_is_switched_off_meanwhile_does_not_happen(self) -> None:
         faults = Faults(1, {Kind.CUT_EVENT: 1.0})

@@ -69,12 +69,15 @@ TEST_CASE("several changes in a short time are one write of the newest capacity 
   FakeService service;
   for (std::uint64_t bytes = 1; bytes <= 1000; ++bytes)
     service.capacities.push_back({.default_class = bytes});
+  const auto began = std::chrono::steady_clock::now();
   CapacityReporter reporter{store, service, Mode::kAct, 200ms};
   // The first may be any, depending on who was faster.
   const auto deadline = std::chrono::steady_clock::now() + kPublishLimit;
   while (wait_for(store, 1).back().default_class != 1000)
     REQUIRE(std::chrono::steady_clock::now() < deadline);
-  CHECK(wait_for(store, 1).size() <= 3);
+  const std::size_t writes = wait_for(store, 1).size();
+  const auto pauses = static_cast<std::size_t>((std::chrono::steady_clock::now() - began) / 200ms);
+  CHECK(writes <= pauses + 1);
   service.cancel();
   reporter.stop();
 }

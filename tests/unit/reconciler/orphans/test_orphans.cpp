@@ -1,6 +1,9 @@
 #include <array>
+#include <atomic>
 #include <catch2/catch.hpp>
 #include <chrono>
+#include <functional>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -125,9 +128,25 @@ TEST_CASE("an object misses its volume only when its class was listed [R-LEDG-2]
 
 namespace {
 
+void wait_until(const std::function<bool()>& condition) {
+  const auto deadline = std::chrono::steady_clock::now() + seconds{60};
+  while (!condition() && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(milliseconds{5});
+  REQUIRE(condition());
+}
+
+struct CountingStore : test::FakeStore {
+  mutable std::atomic<int> reads{0};
+
+  std::optional<std::vector<Claim>> claims() const override {
+    ++reads;
+    return claimed;
+  }
+};
+
 // A keeper beside a store and a service that both know one volume; the service has an orphan too.
 struct Keeping {
-  test::FakeStore store;
+  CountingStore store;
   test::FakeService service;
 
   Keeping() {
@@ -137,10 +156,11 @@ struct Keeping {
     service.owners = {{kUid, kOwner}, {kOther, kOwner}};
   }
 
-  // How often the service is asked to remove something within a while.
+  // How often the service is asked to remove something in ten comparisons or more.
   std::size_t removals(Mode mode, OrphanOptions options) {
     OrphanDetector keeper{store, service, mode, options};
-    std::this_thread::sleep_for(milliseconds{150});
+    // A comparison reads the claims at most twice.
+    wait_until([this] { return store.reads > 20; });
     keeper.stop();
     return service.calls.size();
   }
@@ -208,7 +228,10 @@ TEST_CASE("a volume with an object gets this store's owner mark, others get none
   }
   SECTION("not for good when its object is given up meanwhile") {
     world.service.on_owner = [&world] { world.store.object.removal_wanted = true; };
-    CHECK(world.removals(Mode::kAct, {.every = seconds{10}}) == 2);
+    OrphanDetector keeper{world.store, world.service, Mode::kAct, {.every = seconds{600}}};
+    wait_until([&keeper] { return keeper.counts().has_value(); });
+    keeper.stop();
+    CHECK(world.service.calls.size() == 2);
     CHECK(world.service.owners[kUid].empty());
   }
 }
@@ -217,8 +240,7 @@ TEST_CASE("the report of orphans names volumes and objects [R-LEDG-4]", "[reconc
   Keeping world;
   world.store.claimed->push_back(claim("22222222-2222-3333-4444-555555555555"));
   OrphanDetector keeper{world.store, world.service, Mode::kAct, {.every = milliseconds{5}}};
-  for (int i = 0; i < 400 && !keeper.counts(); ++i) std::this_thread::sleep_for(milliseconds{5});
-  REQUIRE(keeper.counts().has_value());
+  wait_until([&keeper] { return keeper.counts().has_value(); });
   CHECK(keeper.counts()->orphans == 1);
   CHECK(keeper.counts()->missing == 1);
   CHECK(keeper.report().contains("volume /dev/vg0/" + kOther + " of 8192 bytes, class ssd"));

@@ -102,9 +102,10 @@ TEST_CASE("a transient failure is retried when it is due [R-ONLINE-6]", "[reconc
   CHECK(world.snapshot().phase == SnapshotPhase::kFailed);
   CHECK(world.wait > std::chrono::milliseconds{0});
   CHECK(world.wait <= std::chrono::milliseconds{600});
+  REQUIRE(world.progress.retry_at.has_value());
+  *world.progress.retry_at += std::chrono::hours{1};
   CHECK(world.reconcile() == ReconcileResult::kWaiting);  // Not yet.
   CHECK(world.store.calls.empty());
-  REQUIRE(world.progress.retry_at.has_value());
   world.progress.retry_at = ObjectProgress::Clock::now();
   CHECK(world.reconcile() == ReconcileResult::kWaiting);
   CHECK(world.transfers.calls == Calls{"backup uid-s at " + kRepository});

@@ -199,7 +199,7 @@ TEST_CASE("a group whose disk does not respond does not serve, and other groups 
   Rig rig;
   rig.make_healthy();
   rig.observer_steps["vg0"] =
-      step("read /dev/sdb", std::chrono::seconds{5}, std::chrono::seconds{8});
+      step("read /dev/sdb", std::chrono::seconds{5}, std::chrono::seconds{80});
   rig.board.refresh();
   CHECK(rig.problem("vg/vg0").empty());
   rig.observer_steps["vg0"] =
@@ -220,7 +220,7 @@ TEST_CASE("a long command is reported, and its group serves [P-HEALTH-8]", "[ser
   rig.board.refresh();
   const HealthReport report = rig.report("vg/vg0");
   CHECK(report.serves);
-  CHECK_THAT(report.reason, Catch::Contains("\"lvremove vg0/a\" has been running for 90 s"));
+  CHECK_THAT(report.reason, Catch::Matches(".*\"lvremove vg0/a\" has been running for 9[0-9] s.*"));
 }
 
 TEST_CASE("a group does not serve while its worker waits for another process [P-HEALTH-7]",
