@@ -135,14 +135,6 @@ Status DmControl::resume(std::uint64_t number) const {
   return {};
 }
 
-Result<bool> DmControl::exists(std::string_view uuid) const {
-  auto request = header_for(uuid);
-  if (!request) return std::unexpected(request.error());
-  if (::ioctl(fd_.get(), DM_DEV_STATUS, &*request) == 0) return true;
-  if (errno == ENXIO) return false;
-  return control_error(errno);
-}
-
 Result<bool> DmControl::remove(std::string_view uuid) const {
   auto request = header_for(uuid);
   if (!request) return std::unexpected(request.error());

@@ -1,7 +1,6 @@
 devmapper = static_library(
   'devmapper',
   'block_event.cpp',
-  'deactivate.cpp',
   'device_mapper.cpp',
   'device_name.cpp',
   'dm_control.cpp',

@@ -71,18 +71,12 @@ LvmCommand LvmCommand::with_options() const {
 std::string LvmCommand::settings() const {
   std::string settings = "global{wait_for_locks=0}activation{monitoring=1}";
   // A section for each setting: arguments contain no blanks.
-  if (!backs_up_metadata_) settings += "backup{backup=0}backup{archive=0}";
   if (!notifies_dbus_) settings += "global{notify_dbus=0}";
   return settings + device_settings_;
 }
 
 LvmCommand& LvmCommand::without_udev_sync() {
   waits_for_udev_ = false;
-  return *this;
-}
-
-LvmCommand& LvmCommand::without_metadata_backup() {
-  backs_up_metadata_ = false;
   return *this;
 }
 

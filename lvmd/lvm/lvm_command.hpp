@@ -48,10 +48,6 @@ class LvmCommand {
   LvmCommand& without_udev_sync();
   [[nodiscard]] bool waits_for_udev() const { return waits_for_udev_; }
 
-  // LVM writes no copies of the metadata into the host's folders for backups and archives; the
-  // caller does.
-  LvmCommand& without_metadata_backup();
-
   // LVM does not notify lvmdbusd(8) of the change, which takes a connection to the system bus and a
   // call that waits for its reply.
   LvmCommand& without_dbus_notification();
@@ -70,8 +66,7 @@ class LvmCommand {
 
   // Settings (lvm.conf(5)) that the command requires, which override those of the host: no wait for
   // locks, volumes are monitored, and what only_devices() and the other methods without_...
-  // require. Without blanks and line breaks, as the value of `--config`. The same for most commands
-  // of a process.
+  // require. Without blanks and line breaks, as the value of `--config`.
   [[nodiscard]] std::string settings() const;
   // The devices that LVM reads. Empty if LVM selects them.
   [[nodiscard]] std::span<const std::string> devices() const { return devices_; }
@@ -93,7 +88,6 @@ class LvmCommand {
   std::vector<std::string> arguments_;
   std::string last_operand_;
   bool waits_for_udev_ = true;
-  bool backs_up_metadata_ = true;
   bool notifies_dbus_ = true;
   // The index of the first option that wiped_by_caller() added.
   std::optional<std::size_t> wipe_options_;

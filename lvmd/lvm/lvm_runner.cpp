@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <cstdlib>
 #include <utility>
 
 #include "lvmd/base/log.hpp"
@@ -16,13 +15,9 @@ std::string LvmOutcome::explanation() const {
   return fmt::format("{}", fmt::join(errors, " "));
 }
 
-Result<std::unique_ptr<LvmRunner>> open_runner(std::vector<std::string> command_prefix,
-                                               const std::filesystem::path& system_directory) {
+Result<std::unique_ptr<LvmRunner>> open_runner(std::vector<std::string> command_prefix) {
   if (!command_prefix.empty()) return std::make_unique<LvmProgram>(std::move(command_prefix));
-  const char* const host = std::getenv(kSystemDirectory);
-  auto directory = SystemDirectory::create(system_directory, host != nullptr ? host : "/etc/lvm");
-  if (!directory) return std::unexpected(directory.error());
-  auto session = LvmSession::open(std::move(*directory));
+  auto session = LvmSession::open();
   if (!session) return std::unexpected(session.error());
   return std::move(*session);
 }

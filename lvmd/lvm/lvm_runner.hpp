@@ -1,7 +1,6 @@
 // Runs LVM commands: lvm_session.hpp with the library, lvm_program.hpp with the lvm program.
 #pragma once
 
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
@@ -39,10 +38,9 @@ class LvmRunner {
 };
 
 // With an empty `command_prefix`, uses the library, otherwise the program that the prefix names.
-// `system_directory`: a path for the library's SystemDirectory. Internal when the library cannot be
-// initialised; an Error if the folder cannot be created.
+// Internal when the library cannot be initialised.
 [[nodiscard]] Result<std::unique_ptr<LvmRunner>> open_runner(
-    std::vector<std::string> command_prefix, const std::filesystem::path& system_directory);
+    std::vector<std::string> command_prefix);
 
 // The command with its options, and with LvmCommand::settings() as `--config`.
 [[nodiscard]] LvmCommand with_settings(const LvmCommand& command);

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include <clocale>
-#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -49,8 +48,8 @@ class ProcessAttributes {
 
 }  // namespace
 
-Result<std::unique_ptr<LvmSession>> LvmSession::open(std::optional<SystemDirectory> directory) {
-  std::unique_ptr<LvmSession> session{new LvmSession{std::move(directory)}};
+Result<std::unique_ptr<LvmSession>> LvmSession::open() {
+  std::unique_ptr<LvmSession> session{new LvmSession};
   if (auto opened = session->open_library(); !opened) return std::unexpected(opened.error());
   return session;
 }
@@ -61,21 +60,15 @@ LvmSession::~LvmSession() {
 
 Status LvmSession::open_library() {
   lvm2_log_fn(&collect);
-  // Only the library reads this folder. The programs that it starts read the host's.
-  if (directory_) ::setenv(kSystemDirectory, directory_->path().c_str(), /*replace=*/1);
   handle_ = lvm2_init();
-  if (directory_) ::setenv(kSystemDirectory, directory_->host().c_str(), /*replace=*/1);
   if (handle_ == nullptr) return fail(Code::kInternal, "the LVM library could not be initialised");
   lvm2_log_level(handle_, LVM2_LOG_PRINT);
   return {};
 }
 
 Result<LvmOutcome> LvmSession::run(const LvmCommand& command) {
-  const auto line = (directory_ ? command.with_options() : with_settings(command)).line();
+  const auto line = with_settings(command).line();
   if (!line) return std::unexpected(line.error());
-  if (directory_)
-    if (auto current = directory_->update(command.settings(), command.devices()); !current)
-      return std::unexpected(current.error());
 
   const ProcessAttributes restored;
   if (handle_ == nullptr)

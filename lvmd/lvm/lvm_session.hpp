@@ -7,22 +7,16 @@
 #pragma once
 
 #include <memory>
-#include <optional>
-#include <utility>
 
 #include "lvmd/base/result.hpp"
 #include "lvmd/lvm/lvm_runner.hpp"
-#include "lvmd/lvm/system_directory.hpp"
 
 namespace lvmd::lvm {
 
 class LvmSession final : public LvmRunner {
  public:
   // Internal when the library cannot be initialised. At most one session per process at a time.
-  // `directory`: the settings of commands are in its files. Without it, each command has them as
-  // `--config`.
-  [[nodiscard]] static Result<std::unique_ptr<LvmSession>> open(
-      std::optional<SystemDirectory> directory = {});
+  [[nodiscard]] static Result<std::unique_ptr<LvmSession>> open();
   LvmSession(const LvmSession&) = delete;
   LvmSession& operator=(const LvmSession&) = delete;
   ~LvmSession() override;
@@ -30,12 +24,10 @@ class LvmSession final : public LvmRunner {
   [[nodiscard]] Result<LvmOutcome> run(const LvmCommand& command) override;
 
  private:
-  explicit LvmSession(std::optional<SystemDirectory> directory)
-      : directory_(std::move(directory)) {}
+  LvmSession() = default;
 
   [[nodiscard]] Status open_library();
 
-  std::optional<SystemDirectory> directory_;
   // nullptr after a command line that the library could not parse, until the next run().
   void* handle_ = nullptr;
 };

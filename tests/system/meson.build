@@ -21,8 +21,6 @@ executable(
     'test_interruptions.cpp',
     'test_layouts.cpp',
     'test_lvm_configuration.cpp',
-    'test_memory_lock.cpp',
-    'test_metadata_backups.cpp',
     'test_mounter.cpp',
     'test_mounts.cpp',
     'test_native.cpp',

@@ -41,20 +41,6 @@ std::string read_ahead(Scratch& scratch) {
 
 }  // namespace
 
-TEST_CASE("a worker starts on a host without lvmlocal.conf [P-RUN-26]", "[system]") {
-  Scratch scratch;
-  {
-    const Lvmlocal restored{""};
-    must("rm /etc/lvm/lvmlocal.conf && systemctl restart lvmd.service");
-    REQUIRE(eventually([&] {
-      return scratch.client.create(create_request("striped", scratch.name("striped"), 8 * kMiB))
-          .ok();
-    }));
-    CHECK(read_ahead(scratch) == "auto");
-  }
-  CHECK(read_ahead(scratch) == "auto");
-}
-
 TEST_CASE("a change follows the host's configuration of LVM, and each change of it [P-RUN-26]",
           "[system]") {
   Scratch scratch;
@@ -70,13 +56,23 @@ TEST_CASE("a change follows the host's configuration of LVM, and each change of 
     {
       const TagConfiguration none{
           // Of a host with a tag, LVM activates only what is in this list.
-          "activation {\\n readahead = \"none\"\\n volume_list = [ \"vg_striped\" ]\\n}\\n"
-          "global {\\n wait_for_locks = 1\\n}\\n"};
+          "activation {\\n readahead = \"none\"\\n volume_list = [ \"vg_striped\" ]\\n}\\n"};
       CHECK(read_ahead(scratch) == "0");
-      CHECK(output_of(
-                "LVM_SYSTEM_DIR=/run/lvmd/vg_striped.lvm lvmconfig global/wait_for_locks 2>&-") ==
-            "wait_for_locks=0");
     }
     CHECK(read_ahead(scratch) == "auto");
   }
+}
+
+TEST_CASE("archive and backup are where the host wants them when a change returns [P-RUN-24]",
+          "[system]") {
+  Scratch scratch;
+  const Lvmlocal elsewhere{
+      R"(backup {\n archive_dir = "/var/lib/archives"\n backup_dir = "/var/lib/backups"\n}\n)"};
+  const std::string name = scratch.name("striped");
+  REQUIRE(scratch.client.create(create_request("striped", name, 8 * kMiB)).ok());
+  must("grep -F '" + name + " {' /var/lib/backups/vg_striped");
+  REQUIRE(scratch.client.remove(remove_request("striped", name)).ok());
+  must(
+      "vgcfgrestore --yes --test --file $(grep -l 'before.*lvremove' /var/lib/archives/*) "
+      "vg_striped");
 }

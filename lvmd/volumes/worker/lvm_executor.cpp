@@ -46,17 +46,13 @@ Status LvmExecutor::run(const lvm::LvmCommand& command, const std::function<void
   const auto begin = std::chrono::steady_clock::now();
   scans_.postpone();
   const unsigned waits_ended = lvm::udev_waits_ended();
-  const MetadataBackups::Text before = group_.text();
   lvm::LvmCommand complete = restricted(command);
   if (!lvm::has_dbus_daemon()) complete.without_dbus_notification();
-  const bool backed_up_here = backups_.takes_over(before);
-  if (backed_up_here) complete.without_metadata_backup();
   const auto outcome = [&] {
     const Announcement announcement{events_, command.summary()};
     return lvm::run_with_retry(lvm_, complete, volume_group_, before_retry);
   }();
   scans_.postpone();
-  if (backed_up_here) backups_.changed(before, command.line().value_or(command.summary()));
   const auto took = std::chrono::duration_cast<std::chrono::microseconds>(
       std::chrono::steady_clock::now() - begin);
   if (lvm::udev_waits_ended() != waits_ended)

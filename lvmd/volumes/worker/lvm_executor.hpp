@@ -11,7 +11,6 @@
 #include "lvmd/volumes/worker/announcement.hpp"
 #include "lvmd/volumes/worker/event_sink.hpp"
 #include "lvmd/volumes/worker/group_reader.hpp"
-#include "lvmd/volumes/worker/metadata_backups.hpp"
 #include "lvmd/volumes/worker/udev_backlog.hpp"
 #include "lvmd/volumes/worker/udev_scans.hpp"
 
@@ -20,16 +19,13 @@ namespace lvmd::volumes::worker {
 class LvmExecutor {
  public:
   // `group` has the group's devices: a command reads no other device of the host (P-RUN-8).
-  // `backups` writes the copies of the metadata for the commands (P-RUN-24). `scans` tells udev of
-  // new volumes (P-CREATE-9).
+  // `scans` tells udev of new volumes (P-CREATE-9).
   LvmExecutor(std::string volume_group, lvm::LvmRunner& lvm, WorkerEventSink& events,
-              const GroupReader& group, MetadataBackups& backups, UdevScans& scans,
-              UdevBacklog& udev_backlog)
+              const GroupReader& group, UdevScans& scans, UdevBacklog& udev_backlog)
       : volume_group_(std::move(volume_group)),
         lvm_(lvm),
         events_(events),
         group_(group),
-        backups_(backups),
         scans_(scans),
         udev_backlog_(udev_backlog) {}
 
@@ -63,7 +59,6 @@ class LvmExecutor {
   lvm::LvmRunner& lvm_;
   WorkerEventSink& events_;
   const GroupReader& group_;
-  MetadataBackups& backups_;
   UdevScans& scans_;
   UdevBacklog& udev_backlog_;
 };

@@ -18,7 +18,6 @@
 #include "lvmd/ipc/program.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/lvm/aio_context.hpp"
-#include "lvmd/lvm/memory_lock.hpp"
 #include "lvmd/state/vg_discovery.hpp"
 #include "lvmd/volumes/worker/service_loop.hpp"
 #include "lvmd/volumes/worker/vg_lock_file.hpp"
@@ -92,11 +91,9 @@ Status serve() {
   lvm::keep_aio_context();
   // Before LVM suspends a device, it allocates 10 MB, writes to each page, and locks the memory.
   keep_free_memory();
-  lvm::keep_memory_locked();
   const std::filesystem::path runtime_directory{setup.runtime_directory()};
   const auto lvm =
-      lvm::open_runner({setup.lvm_command_prefix().begin(), setup.lvm_command_prefix().end()},
-                       runtime_directory / fmt::format("{}.lvm", setup.volume_group()));
+      lvm::open_runner({setup.lvm_command_prefix().begin(), setup.lvm_command_prefix().end()});
   if (!lvm) return std::unexpected(lvm.error());
   auto intents = IntentLog::open(setup.state_directory(), setup.volume_group());
   if (!intents) return std::unexpected(intents.error());
@@ -110,8 +107,7 @@ Status serve() {
        .intents = std::move(*intents),
        .activated = {runtime_directory / fmt::format("{}.activated", setup.volume_group()),
                      read_boot_id()},
-       .uevents = *std::move(uevents),
-       .lvm_is_library = setup.lvm_command_prefix().empty()},
+       .uevents = *std::move(uevents)},
       **lvm,
       {.control = std::move(control), .server = std::move(server)}};
   return loop.run();

@@ -13,7 +13,6 @@
 #include "lvmd/base/heap.hpp"
 #include "lvmd/base/log.hpp"
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/lvm/memory_lock.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -44,7 +43,6 @@ Status ServiceLoop::run() {
   postpone_trim();
   // The first state is sent before any repair.
   if (auto sent = report(); !sent) return sent;
-  owner_.start_backups();
 
   for (;;) {
     const auto next = next_event();
@@ -102,8 +100,6 @@ void ServiceLoop::postpone_trim() {
 void ServiceLoop::trim() {
   if (!trim_due_ || std::chrono::steady_clock::now() < *trim_due_) return;
   trim_due_.reset();
-  // First, because the kernel takes no locked memory back.
-  lvm::unlock_memory();
   // LVM's memory pools grow with the group: with 1,000 volumes this reduces 17 MB to 10 MB.
   trim_heap();
 }

@@ -75,7 +75,7 @@ class ServiceLoop final : private WorkerEventSink {
   VolumeGroupOwner owner_;
   // Requests that arrived while hidden_changed() waited for an acknowledgement.
   std::deque<internal::WorkerRequest> deferred_;
-  // When memory is unlocked and free memory returned to the kernel; absent: it was.
+  // When free memory is returned to the kernel; absent: it was.
   std::optional<std::chrono::steady_clock::time_point> trim_due_;
   // The number of lists of hidden volumes that the server has not acknowledged.
   int unacknowledged_ = 0;

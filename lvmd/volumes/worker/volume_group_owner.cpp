@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <set>
 #include <thread>
 #include <utility>
@@ -11,12 +10,10 @@
 #include "lvmd/base/failpoint.hpp"
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/reason.hpp"
-#include "lvmd/base/run_program.hpp"
 #include "lvmd/model/metadata_space.hpp"
 #include "lvmd/volumes/worker/announcement.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
 #include "lvmd/volumes/worker/device_checks.hpp"
-#include "lvmd/volumes/worker/early_deactivation.hpp"
 #include "lvmd/volumes/worker/new_volume.hpp"
 #include "lvmd/volumes/worker/recovery.hpp"
 #include "lvmd/volumes/worker/removal.hpp"
@@ -28,10 +25,6 @@ namespace {
 using std::chrono_literals::operator""ms;
 using std::chrono_literals::operator""s;
 
-constexpr std::chrono::seconds kSettingsLimit{10};
-constexpr std::chrono::seconds kBackupLimit{30};
-// The program has its own limit; with this margin it ends before it counts as stuck.
-constexpr std::chrono::seconds kGrace{5};
 // The kernel reads a pool's metadata when the pool is resumed.
 constexpr std::chrono::seconds kResumeLimit{10};
 constexpr std::chrono::milliseconds kLockWait = 5s;
@@ -60,15 +53,10 @@ VolumeGroupOwner::VolumeGroupOwner(Setup setup, lvm::LvmRunner& lvm, WorkerEvent
     : volume_group_(std::move(setup.volume_group)),
       catalog_(std::move(setup.catalog)),
       events_(events),
-      lvm_(setup.lvm),
       uevents_(std::move(setup.uevents)),
       group_(volume_group_, std::move(setup.lvm), std::move(setup.lvm_path), events),
-      backups_(volume_group_, setup.lvm_is_library ? MetadataBackups::ReadSettings{[this] {
-                 return read_backup_settings();
-               }}
-                                                   : nullptr),
       udev_backlog_([this] { return drain_uevents(); }),
-      executor_(volume_group_, lvm, events, group_, backups_, scans_, udev_backlog_),
+      executor_(volume_group_, lvm, events, group_, scans_, udev_backlog_),
       intents_(std::move(setup.intents)),
       repair_(volume_group_, std::move(setup.activated), executor_) {}
 
@@ -95,7 +83,7 @@ bool VolumeGroupOwner::try_to_resume(std::chrono::milliseconds lock_wait) {
 std::optional<std::chrono::milliseconds> VolumeGroupOwner::due() const {
   if (settle_due_) return 0ms;
   std::optional<std::chrono::milliseconds> first;
-  for (const auto& due : {backups_.due(), scans_.due(), repair_.due()})
+  for (const auto& due : {scans_.due(), repair_.due()})
     if (due && (!first || *due < *first)) first = due;
   return first;
 }
@@ -104,11 +92,6 @@ bool VolumeGroupOwner::work() {
   if (settle_due_) {
     settle_open();
     return true;
-  }
-  if (backups_.due() == 0ms) {
-    const Announcement step{events_, "vgcfgbackup " + volume_group_, kBackupLimit};
-    backups_.work([this] { return read_text(); });
-    return false;
   }
   if (scans_.due() == 0ms) {
     scans_.work();
@@ -119,27 +102,7 @@ bool VolumeGroupOwner::work() {
   return repair_.step(group_, skipped);
 }
 
-void VolumeGroupOwner::start_backups() { backups_.start(group_.text()); }
-
-void VolumeGroupOwner::finish() {
-  scans_.finish();
-  if (!backups_.due()) return;
-  const Announcement step{events_, "vgcfgbackup " + volume_group_, kBackupLimit};
-  backups_.finish([this] { return read_text(); });
-}
-
-MetadataBackups::Text VolumeGroupOwner::read_text() {
-  return group_.read().group ? group_.text() : nullptr;
-}
-
-Result<std::string> VolumeGroupOwner::read_backup_settings() const {
-  const Announcement step{events_, "lvmconfig", kSettingsLimit + kGrace};
-  std::vector<std::string> arguments{std::next(lvm_.begin()), lvm_.end()};
-  arguments.insert(arguments.end(), {"lvmconfig", "--type", "full", "backup"});
-  auto printed = run_program(lvm_.front(), arguments, kSettingsLimit);
-  if (!printed) return std::unexpected(std::move(printed.error()));
-  return std::move(printed->out);
-}
+void VolumeGroupOwner::finish() { scans_.finish(); }
 
 devmapper::BlockEvents VolumeGroupOwner::drain_uevents() {
   auto received = uevents_.drain();
@@ -292,9 +255,6 @@ Status VolumeGroupOwner::carry_out_removal(const Plan& plan, const model::Logica
   const auto read_again = [&] {
     if (auto now = group_.read(); now.group) before = *std::move(now.group);
   };
-  auto deactivation = deactivate_early(*state.group, lv);
-  const bool deactivated = deactivation.has_value();
-  failpoint("worker.inactive");
   Status done;
   for (const lvm::LvmCommand& command : plan.commands)
     if (done) {
@@ -302,9 +262,9 @@ Status VolumeGroupOwner::carry_out_removal(const Plan& plan, const model::Logica
       failpoint("worker.ran");
     }
   state = group_.read();
-  // The device is free before the volume is active again, and before the caller has the response.
-  deactivation.reset();
-  if (deactivated && (!state.group || state.group->find(lv.name) != nullptr)) {
+  // lvremove deactivates the volume before its commit, which can fail.
+  if (const auto left = find(state, lv.name);
+      lv.is_active() && left && *left && !(*left)->is_active()) {
     if (const auto active = executor_.run(activate_command(executor_.path(lv.name))); !active)
       log::warning(
           fmt::format("{} was not removed and is not active: {}. Run `lvchange -ay {}`",

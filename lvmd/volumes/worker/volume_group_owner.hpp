@@ -20,7 +20,6 @@
 #include "lvmd/volumes/worker/group_reader.hpp"
 #include "lvmd/volumes/worker/intent_log.hpp"
 #include "lvmd/volumes/worker/lvm_executor.hpp"
-#include "lvmd/volumes/worker/metadata_backups.hpp"
 #include "lvmd/volumes/worker/plan.hpp"
 #include "lvmd/volumes/worker/repair.hpp"
 
@@ -47,8 +46,6 @@ class VolumeGroupOwner {
     // Records that the group's volumes have been activated since the boot.
     BootMark activated;
     devmapper::UeventListener uevents;
-    // LVM runs in this process, so that the folders for copies of its metadata are this process's.
-    bool lvm_is_library = true;
   };
   VolumeGroupOwner(Setup setup, lvm::LvmRunner& lvm, WorkerEventSink& events);
 
@@ -64,8 +61,6 @@ class VolumeGroupOwner {
   // as long as a request. It returns true if the state or hidden() may have changed.
   [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
   [[nodiscard]] bool work();
-  // Call after the first state was sent. Takes as long as a process.
-  void start_backups();
   // Completes the work that must not wait for the next worker. Call it before the worker ends.
   void finish();
   // Call when the group may have become usable. Makes open intents and the repair due again.
@@ -86,9 +81,6 @@ class VolumeGroupOwner {
   [[nodiscard]] ChangeOutcome change_tags(const TagsRequest& request);
 
  private:
-  // Reads the group. Null if its metadata cannot be read natively.
-  [[nodiscard]] MetadataBackups::Text read_text();
-  [[nodiscard]] Result<std::string> read_backup_settings() const;
   // An error counts as lost events.
   [[nodiscard]] devmapper::BlockEvents drain_uevents();
 
@@ -129,11 +121,8 @@ class VolumeGroupOwner {
   std::string volume_group_;
   model::ClassCatalog catalog_;
   WorkerEventSink& events_;
-  // As in Setup.
-  std::vector<std::string> lvm_;
   devmapper::UeventListener uevents_;
   GroupReader group_;
-  MetadataBackups backups_;
   UdevScans scans_;
   UdevBacklog udev_backlog_;
   LvmExecutor executor_;

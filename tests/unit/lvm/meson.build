@@ -5,7 +5,6 @@ unit_sources += files(
   'test_lvm_command.cpp',
   'test_lvm_program.cpp',
   'test_run_with_retry.cpp',
-  'test_system_directory.cpp',
   'test_vg_lock.cpp',
 )
 unit_deps += [lvm_dep]

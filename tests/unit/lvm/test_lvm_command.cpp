@@ -97,11 +97,3 @@ TEST_CASE("a command has an option if the caller waits for udev in place of LVM"
   CHECK(command.with_options().line().value() == "lvcreate --noudevsync");
   CHECK(command.line().value() == "lvcreate");
 }
-
-TEST_CASE("a command writes no copies of the metadata if the caller does", "[lvm]") {
-  LvmCommand command{"lvcreate"};
-  const std::string before = command.settings();
-  CHECK_THAT(before, !Catch::Contains("backup"));
-  CHECK(command.without_metadata_backup().settings() ==
-        before + "backup{backup=0}backup{archive=0}");
-}

@@ -1,7 +1,6 @@
 unit_sources += files(
   'test_intent.cpp',
   'test_intent_log.cpp',
-  'test_metadata_backups.cpp',
   'test_new_volume.cpp',
   'test_plan_create.cpp',
   'test_plan_remove.cpp',
