@@ -176,6 +176,7 @@ internal::VolumeGroup to_proto_without_volumes(const model::VolumeGroup& group) 
   to.set_name(group.name);
   to.set_seqno(group.seqno);
   to.set_extent_size_bytes(group.extent_size.value);
+  to.set_allocation_policy(group.allocation_policy);
   to.set_from_report(group.source == model::StateSource::kReport);
   *to.mutable_copies() = copies_to_proto(group.copies);
   if (group.unmonitored_pools)
@@ -202,6 +203,7 @@ Result<model::VolumeGroup> from_proto(const internal::VolumeGroup& from) {
       .name = from.name(),
       .seqno = from.seqno(),
       .extent_size = {from.extent_size_bytes()},
+      .allocation_policy = from.allocation_policy(),
       .source = from.from_report() ? model::StateSource::kReport : model::StateSource::kMetadata,
       .copies = copies_from_proto(from.copies()),
   };

@@ -109,6 +109,8 @@ Status read_head(const ConfigSection& section, VolumeGroupMetadata& group) {
   group.id = read.take(parse_id(section));
   group.seqno = read.take(section.number("seqno", UINT32_MAX));
   const auto sectors = read.take(section.number("extent_size", UINT32_MAX));
+  const auto policy = read.take(section.text_or_empty("allocation_policy"));
+  if (!policy.empty()) group.allocation_policy = policy;
   if (auto complete = read.finish(); !complete) return complete;
   if (sectors == 0) return fail(Code::kUnimplemented, "{}/extent_size is 0", section.path());
   group.extent_size = {sectors * model::kSectorSize};

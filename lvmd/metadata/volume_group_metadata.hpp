@@ -127,6 +127,8 @@ struct VolumeGroupMetadata {
   std::string name;
   std::uint64_t seqno = 0;
   model::Bytes extent_size;
+  // The allocation policy of volumes that set none, as lvm(8) names it.
+  std::string allocation_policy = "normal";
   // With free extents and areas. MetadataReader sets `device`, and `missing` if it finds no device.
   std::vector<model::PhysicalVolume> physical_volumes;
   // Sorted by name; names are unique.

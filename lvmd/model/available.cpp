@@ -5,9 +5,7 @@
 
 #include <algorithm>
 #include <cmath>
-#include <functional>
 #include <limits>
-#include <numeric>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -27,22 +25,20 @@ FreeAreas free_areas_of(const PhysicalVolume& pv) {
   return pv.free_areas;
 }
 
-// Absent if the layout names a PV by a path that is not in the group's state.
-std::optional<std::vector<FreeAreas>> usable_areas(const VolumeGroup& group, const Layout& layout) {
-  std::vector<FreeAreas> areas;
-  const auto add = [&areas](const PhysicalVolume& pv) {
-    if (is_usable(pv)) areas.push_back(free_areas_of(pv));
+// Applies a bound of allocation.hpp to the PVs that the layout may use.
+Bytes size_by(decltype(certain_rows)& rows, const VolumeGroup& group, Layout layout) {
+  if (layout.policy.empty()) layout.policy = group.allocation_policy;
+  // An operand that is not a path in the group's state may stand for any PV.
+  const auto is_unknown = [&group](const std::string& device) {
+    return std::ranges::count(group.physical_volumes, device, &PhysicalVolume::device) == 0;
   };
-  if (layout.devices.empty()) std::ranges::for_each(group.physical_volumes, add);
-  for (const std::string& device : layout.devices) {
-    const auto pv = std::ranges::find(group.physical_volumes, device, &PhysicalVolume::device);
-    if (pv == group.physical_volumes.end()) return std::nullopt;
-    add(*pv);
-  }
-  return areas;
+  const bool all = layout.devices.empty() || std::ranges::any_of(layout.devices, is_unknown);
+  std::vector<FreeAreas> pvs;
+  for (const PhysicalVolume& pv : group.physical_volumes)
+    if (is_usable(pv) && (all || std::ranges::count(layout.devices, pv.device) > 0))
+      pvs.push_back(free_areas_of(pv));
+  return to_bytes({rows(pvs, layout, group.extent_size) * layout.stripes}, group.extent_size);
 }
-
-Bytes all_free(const VolumeGroup& group) { return most_growth(group, 1, 1); }
 
 Status check_mark(std::string_view what, const std::string& pool, double percent,
                   const std::optional<double>& mark) {
@@ -74,32 +70,12 @@ Bytes add(Bytes a, Bytes b) {
 
 }  // namespace
 
-Bytes largest_volume(const VolumeGroup& group, const Layout& layout) {
-  const auto areas = usable_areas(group, layout);
-  if (!layout.computable || !areas) return all_free(group);
-  return to_bytes(largest_fit(*areas, layout, group.extent_size), group.extent_size);
+Bytes certain_size(const VolumeGroup& group, const Layout& layout) {
+  return size_by(certain_rows, group, layout);
 }
 
-bool has_space_for(const VolumeGroup& group, const Layout& layout, Bytes size) {
-  const auto areas = usable_areas(group, layout);
-  if (!layout.computable || !areas) return true;
-  return fits(*areas, layout, {size.value / group.extent_size.value}, group.extent_size);
-}
-
-Bytes most_growth(const VolumeGroup& group, std::uint32_t areas, std::uint32_t stripes) {
-  std::vector<std::uint64_t> free;
-  for (const PhysicalVolume& pv : group.physical_volumes)
-    if (is_usable(pv)) free.push_back(pv.free.value);
-  // A row takes one extent from each of `areas` PVs. A PV with enough free extents takes part in
-  // every row; the other PVs must fill the remaining places of the rows.
-  std::ranges::sort(free, std::greater{});
-  std::uint64_t left = std::accumulate(free.begin(), free.end(), std::uint64_t{0});
-  std::uint64_t rows = free.size() < areas ? 0 : left / areas;
-  for (std::size_t i = 0; i + 1 < areas && i < free.size(); ++i) {
-    left -= free[i];
-    rows = std::min(rows, left / (areas - i - 1));
-  }
-  return to_bytes({rows * stripes}, group.extent_size);
+Bytes possible_size(const VolumeGroup& group, const Layout& layout) {
+  return size_by(possible_rows, group, layout.computable ? layout : Layout{});
 }
 
 Status check_complete(const VolumeGroup& group) {
@@ -147,7 +123,7 @@ Result<Bytes> available(const VolumeGroup& group, const DeviceClass& device_clas
   if (!device_class.thin_pool) {
     if (!has_metadata_space) return Bytes{0};
     const Layout layout = layout_of(lvcreate_arguments(device_class, option_class));
-    const Bytes free = minus_floor_zero(largest_volume(group, layout), device_class.spare);
+    const Bytes free = minus_floor_zero(certain_size(group, layout), device_class.spare);
     // Round down to whole rows, so that a request for exactly this size succeeds.
     const std::uint64_t row = layout.stripes * group.extent_size.value;
     return Bytes{free.value / row * row};

@@ -2,8 +2,6 @@
 // checks share these functions. Pure.
 #pragma once
 
-#include <cstdint>
-
 #include "lvmd/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/layout.hpp"
@@ -12,19 +10,13 @@
 
 namespace lvmd::model {
 
-// The size in bytes of the largest volume of `layout` that LVM can allocate (allocation.hpp),
-// before spare: a multiple of the layout's stripes. For a layout that lvmd does not compute: all
-// free extents. PVs that are missing or not allocatable do not count.
-[[nodiscard]] Bytes largest_volume(const VolumeGroup& group, const Layout& layout);
+// LVM can allocate a volume of `layout` up to this size, before spare [P-AVAIL-2]. It is only an
+// estimate for the arguments of P-AVAIL-21. PVs that are missing or not allocatable do not count.
+[[nodiscard]] Bytes certain_size(const VolumeGroup& group, const Layout& layout);
 
-// True if LVM can allocate a volume of `layout` with `size`, a multiple of stripes and extents.
-// Also true for a layout that lvmd does not compute: then only LVM can decide.
-[[nodiscard]] bool has_space_for(const VolumeGroup& group, const Layout& layout, Bytes size);
-
-// An upper bound in bytes for the growth of a volume with several stripes or images, before spare.
-// The state does not show on which PVs the volume is, so LVM may allocate less, but never more.
-[[nodiscard]] Bytes most_growth(const VolumeGroup& group, std::uint32_t areas,
-                                std::uint32_t stripes);
+// An upper bound for a new volume of `layout`, or for the expansion of one, before spare. LVM may
+// allocate less, but never more.
+[[nodiscard]] Bytes possible_size(const VolumeGroup& group, const Layout& layout);
 
 // LVM refuses to change a group with missing PVs: returns Unavailable and names them.
 [[nodiscard]] Status check_complete(const VolumeGroup& group);
@@ -39,7 +31,7 @@ namespace lvmd::model {
 // not exist.
 [[nodiscard]] Result<Bytes> provisionable(const VolumeGroup& group, const ThinPoolTarget& pool);
 
-// available(class) of docs/protocol.md in bytes, less spare. Thick: the largest volume of the
+// available(class) of docs/protocol.md in bytes, less spare. Thick: certain_size() of the
 // class's layout, or of the layout of `option_class` if it is not null. Thin: the provisionable
 // space; 0 at or above a high-water mark. 0 if the metadata area has no space for another volume.
 // Unavailable if the group has missing PVs, or if the class's thin pool does not exist or cannot be

@@ -74,7 +74,7 @@ class Reader {
     else if (argument.option == "regionsize")
       read_region_size(argument.value);
     else if (argument.option == "alloc")
-      read_policy(argument.value);
+      layout_.policy = argument.value == "inherit" ? "" : argument.value;
     else if (argument.option == "contiguous")
       read_contiguous(argument.value);
     else
@@ -97,18 +97,9 @@ class Reader {
     if (size) layout_.region_size = *size;
   }
 
-  void read_policy(std::string_view policy) {
-    if (policy == "contiguous")
-      layout_.policy = AllocationPolicy::kContiguous;
-    else if (policy == "cling")
-      layout_.policy = AllocationPolicy::kCling;
-    else
-      require(policy == "normal" || policy == "inherit");
-  }
-
   void read_contiguous(std::string_view value) {
     require(value == "y" || value == "n");
-    if (value == "y") layout_.policy = AllocationPolicy::kContiguous;
+    if (value == "y") layout_.policy = "contiguous";
   }
 
   // "/dev/sdb". lvmd cannot compute "/dev/sdb:<extents>" and "@<tag>" from the group's state.
@@ -179,6 +170,8 @@ Layout layout_of(const LogicalVolume& lv) {
   const std::string_view type = lv.segment_type;
   const std::uint32_t areas = std::max<std::uint32_t>(lv.stripes, 1);
   Layout layout;
+  // The third character of lv_attr is the allocation policy. Only this one permits more space.
+  if (lv.attr.size() > 2 && lv.attr[2] == 'a') layout.policy = "anywhere";
   if (type == "raid1" || type == "mirror") {
     layout.copies = areas;
   } else if (type.starts_with("raid10")) {

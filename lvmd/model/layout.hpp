@@ -14,9 +14,6 @@
 
 namespace lvmd::model {
 
-// LVM's allocation policies, the strictest first. lvmd does not compute "anywhere".
-enum class AllocationPolicy : std::uint8_t { kContiguous, kCling, kNormal };
-
 struct Layout {
   // The number of data stripes. Sizes are rounded up to a multiple of this number of extents.
   std::uint32_t stripes = 1;
@@ -30,11 +27,12 @@ struct Layout {
   std::uint32_t logs = 0;
   // Determines the size of RAID metadata and mirror logs.
   Bytes region_size{std::uint64_t{2} << 20U};
-  AllocationPolicy policy = AllocationPolicy::kNormal;
+  // The allocation policy, as lvm(8) names it. Empty: the policy of the group.
+  std::string policy{};
   // The PVs that may be used, as named in the arguments. Empty: all PVs of the group.
-  std::vector<std::string> devices;
-  // False if lvmd does not know the effect of an argument on the space. Then only `stripes` is
-  // valid, as far as the arguments set it.
+  std::vector<std::string> devices{};
+  // False if lvmd does not know the effect of an argument on the space. Then the other members
+  // describe only the arguments that lvmd knows.
   bool computable = true;
 
   // The number of PVs that hold each part of the volume.

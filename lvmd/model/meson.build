@@ -1,7 +1,6 @@
 model = static_library(
   'model',
   'allocation.cpp',
-  'allocator.cpp',
   'available.cpp',
   'csi_options.cpp',
   'request_rules.cpp',

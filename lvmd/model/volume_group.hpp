@@ -55,6 +55,8 @@ struct VolumeGroup {
   // LVM's counter of committed changes. It can decrease (vgcfgrestore).
   std::uint64_t seqno = 0;
   Bytes extent_size;
+  // The allocation policy of volumes that set none, as lvm(8) names it.
+  std::string allocation_policy = "normal";
   std::vector<PhysicalVolume> physical_volumes{};
   // Sorted by name.
   std::vector<LogicalVolume> logical_volumes{};

@@ -20,7 +20,7 @@ using nlohmann::json;
 
 // The parts of the report and their fields. lv_name is empty for a free area of a PV.
 constexpr std::array<std::pair<const char*, const char*>, 5> kFields{{
-    {"vg", "vg_uuid,vg_name,vg_seqno,vg_extent_size,vg_exported"},
+    {"vg", "vg_uuid,vg_name,vg_seqno,vg_extent_size,vg_exported,vg_allocation_policy"},
     {"pv", "pv_uuid,pv_name,pv_pe_count,pv_pe_alloc_count,pv_allocatable,pv_missing"},
     {"lv",
      "lv_uuid,lv_name,lv_size,lv_attr,lv_role,lv_layout,lv_tags,pool_lv,origin,origin_size,"
@@ -55,6 +55,7 @@ Result<model::VolumeGroup> parse_head(const ReportRow& row) {
   group.name = read.take(row.text("vg_name"));
   group.seqno = read.take(row.number("vg_seqno"));
   group.extent_size = {read.take(row.number("vg_extent_size"))};
+  group.allocation_policy = row.text("vg_allocation_policy").value_or("normal");
   group.source = model::StateSource::kReport;
   if (!read.take(row.text("vg_exported")).empty())
     return fail(Code::kUnavailable,

@@ -72,6 +72,7 @@ model::VolumeGroup assemble(const metadata::VolumeGroupMetadata& metadata,
                            .name = metadata.name,
                            .seqno = metadata.seqno,
                            .extent_size = metadata.extent_size,
+                           .allocation_policy = metadata.allocation_policy,
                            .physical_volumes = metadata.physical_volumes,
                            .source = model::StateSource::kMetadata};
   group.logical_volumes.reserve(metadata.logical_volumes.size());

@@ -1,5 +1,5 @@
-// "Free says yes, lvcreate says no" can't happen: what lvmd computes for a layout is held against
-// lvcreate itself, in groups whose free space is scattered at random.
+// Compares the bounds for the size of a new volume with lvcreate, on empty PVs and in groups whose
+// free space is scattered at random.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -14,9 +14,11 @@
 #include "lvmd/lvm/lvm_session.hpp"
 #include "lvmd/model/available.hpp"
 #include "tests/system/loop_group.hpp"
+#include "tests/system/served_group.hpp"
 #include "tests/system/shell.hpp"
 
 using namespace lvmd::system_tests;
+namespace contract = lvmd::contract;
 namespace lvm = lvmd::lvm;
 namespace model = lvmd::model;
 using Words = std::vector<std::string>;
@@ -122,14 +124,16 @@ std::uint64_t free_of(const model::VolumeGroup& group) {
   return extents;
 }
 
-// Of groups with 3 to 6 PVs, in turn.
-void check_offers(unsigned seed, int rounds) {
+enum class Pvs : std::uint8_t { kEmpty, kFragmented };
+
+// Checks groups with 3 to 6 PVs, in turn.
+void check_offers(Pvs pvs, unsigned seed, int rounds) {
   std::mt19937 random{seed};
   const auto lvm = lvm::LvmSession::open();
   REQUIRE(lvm);
   for (int round = 0; round < rounds; ++round) {
     ScatteredGroup group{3 + static_cast<int>((seed + static_cast<unsigned>(round)) % 4)};
-    group.scatter(random);
+    if (pvs == Pvs::kFragmented) group.scatter(random);
     const model::VolumeGroup state = group.state();
     const std::string first = group.devices().front();
     const std::string last = group.devices().back();
@@ -147,6 +151,9 @@ void check_offers(unsigned seed, int rounds) {
         {"--type=mirror", "-m1", "--mirrorlog=core"},
         {"--alloc=contiguous"},
         {"--alloc=cling", "-i2"},
+        {"--alloc=cling", "-m1"},
+        {"--alloc=contiguous", "--type=mirror", "-m1"},
+        {"--alloc=anywhere", "-i2"},
         {"-i2", last, first},
     };
     for (const Words& words : layouts) {
@@ -161,26 +168,66 @@ void check_offers(unsigned seed, int rounds) {
       INFO(fmt::format("seed {}, round {}: {} of [{}]: {} extents", seed, round,
                        fmt::join(words, " "), describe(state), extents));
       if (extents > 0) CHECK(lvcreate(**lvm, words, extents) == 0);
-      // Where nothing but a mirror's log has no room, LVM makes the volume smaller than asked and
-      // says nothing of it: with a log, what there are no extents for needs no question.
-      const std::uint64_t needed = (extents / row + 1) * layout.areas() + layout.logs;
+      if (extents > row) {
+        const std::uint64_t smaller = (1 + random() % (extents / row - 1)) * row;
+        CHECK(lvcreate(**lvm, words, smaller) == 0);
+      }
+      const bool exact = words.empty() || (pvs == Pvs::kEmpty && layout.policy != "anywhere");
+      const std::uint64_t most =
+          exact ? extents : model::possible_size(state, layout).value / kExtent;
+      // If only a mirror's log lacks space, lvcreate does not fail, but makes the volume too small.
+      const std::uint64_t needed = (most / row + 1) * layout.areas() + layout.logs;
       if (layout.logs == 0 || needed <= free_of(state))
-        CHECK(lvcreate(**lvm, words, extents + row) == 5);
+        CHECK(lvcreate(**lvm, words, most + row) == 5);
     }
   }
 }
 
 }  // namespace
 
-TEST_CASE("exactly what lvmd offers for a layout can be had from lvcreate [P-AVAIL-20]",
+TEST_CASE("lvcreate agrees with the bounds in a fragmented group [P-AVAIL-2, P-AVAIL-20]",
           "[system]") {
-  // It has a mirror whose log takes the last extent.
-  check_offers(474645343, 1);
+  check_offers(Pvs::kFragmented, 474645343, 1);
 }
 
-TEST_CASE("so it is in many groups [P-AVAIL-20]", "[.][long]") {
-  check_offers(7, 1);
-  check_offers(std::random_device{}(), 11);
+TEST_CASE("lvcreate agrees with the bounds in many fragmented groups [P-AVAIL-2]", "[.][long]") {
+  check_offers(Pvs::kFragmented, std::random_device{}(), 16);
+}
+
+TEST_CASE("the available space is exact for equal empty PVs [P-AVAIL-2]", "[.][long]") {
+  check_offers(Pvs::kEmpty, 0, 4);
+}
+
+TEST_CASE("LVM decides a creation above the available space [P-AVAIL-2, P-CREATE-5, P-CREATE-6]",
+          "[system]") {
+  using contract::kMiB;
+  // Each PV has 10 extents of 1 MiB.
+  ServedGroup served{"vg_bound",
+                     3,
+                     "  - {name: bound, volume-group: vg_bound, spare-gb: 0, stripe: 2}\n",
+                     {},
+                     {.device = "11M"}};
+  contract::Client& client = served.client();
+  const auto offers = [&](std::int64_t size) {
+    return eventually([&] { return contract::free_bytes(client, "bound") == size; });
+  };
+  CHECK(offers(20 * kMiB));
+  const auto refused = client.create(contract::create_request("bound", "above", 22 * kMiB));
+  INFO(refused.message);
+  CHECK(refused.code == lvmd::Code::kResourceExhausted);
+  CHECK(refused.says(fmt::format("free={}", 20 * kMiB)));
+
+  // This leaves free areas of 10, 4 + 2 and 2 extents.
+  must(fmt::format("lvcreate -q -an -Zn -Wn -n taken -l 12 vg_bound {}:4-7 {}:0-7",
+                   served.group().device(1), served.group().device(2)));
+  must("vgchange -q --alloc contiguous vg_bound");
+  CHECK(offers(8 * kMiB));
+  must("vgchange -q --alloc normal vg_bound");
+  CHECK(offers(12 * kMiB));
+  const auto created = client.create(contract::create_request("bound", "above", 14 * kMiB));
+  REQUIRE(created.ok());
+  CHECK(created.response.volume().size_bytes() == 14 * kMiB);
+  CHECK(client.remove(contract::remove_request("bound", "above")).ok());
 }
 
 TEST_CASE("LVM makes nothing in a group that misses a PV, and removes there [P-STATE-5]",

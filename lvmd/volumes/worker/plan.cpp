@@ -94,18 +94,12 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
     return Plan{};
   }
 
-  if (auto fits = check_space(group, device_class, option_class, size); !fits)
-    return std::unexpected(fits.error());
+  // Between the space that is certain and the space that is possible, LVM decides.
+  const Status certain = check_space(group, device_class, option_class, size);
+  if (!certain && !check_growth(group, device_class, layout, size))
+    return std::unexpected(certain.error());
   if (auto fits = model::check_metadata_space(group, model::least_text(spec.caller_tags)); !fits)
     return std::unexpected(fits.error());
-  if (!device_class.is_thin() && !model::has_space_for(group, layout, size))
-    return fail(Code::kResourceExhausted,
-                "LVM cannot allocate {} extents for this layout from the free extents of volume "
-                "group {}, although it can allocate a different number: request another size",
-                extents.value, group.name)
-        .because(reason::kNotEnoughSpace)
-        .with(key::kDeviceClass, device_class.name)
-        .with(key::kRequested, size.value);
   const NewVolume volume{.name = request.name,
                          .size = size,
                          .extents = extents,
@@ -116,6 +110,7 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
       .intent = intent_of(Intent::Kind::kCreate, group, request.name, nullptr, spec.ownership),
       .text = model::most_text(spec.caller_tags, layout.areas())};
   if (!arguments.empty()) plan.smallest = smallest_create_command(spec, volume, group.extent_size);
+  if (!certain) plan.no_space = certain.error();
   return checked(std::move(plan));
 }
 

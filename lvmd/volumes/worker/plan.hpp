@@ -33,6 +33,8 @@ struct Plan {
   // The same change with the smallest size, and --test. If LVM accepts it but refuses a test run of
   // the change itself, the group lacks space. Set where lvmd may compute the space inexactly.
   std::optional<lvm::LvmCommand> smallest{};
+  // Set for a new volume above available(class): the response if LVM refuses a test run of it.
+  std::optional<Error> no_space{};
 };
 
 struct CreateRequest {

@@ -33,15 +33,13 @@ Status check_space(const model::VolumeGroup& group, const model::DeviceClass& de
   return {};
 }
 
-// Where a volume with several stripes or images can grow depends on its extents, which the state
-// does not contain. So this checks only the upper limit; LVM may still refuse the growth.
 Status check_growth(const model::VolumeGroup& group, const model::DeviceClass& device_class,
                     const model::Layout& layout, model::Bytes growth) {
   if (device_class.is_thin()) return check_space(group, device_class, nullptr, growth);
   if (auto complete = model::check_complete(group); !complete) return complete;
   if (auto fits = model::check_metadata_space(group, model::kLeastVolumeText); !fits) return fits;
-  const model::Bytes free = model::minus_floor_zero(
-      model::most_growth(group, layout.areas(), layout.stripes), device_class.spare);
+  const model::Bytes free =
+      model::minus_floor_zero(model::possible_size(group, layout), device_class.spare);
   if (growth > free) return no_space(device_class, free, growth);
   return {};
 }

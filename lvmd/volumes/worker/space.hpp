@@ -16,7 +16,8 @@ namespace lvmd::volumes::worker {
                                  const model::DeviceClass& device_class,
                                  const model::OptionClass* option_class, model::Bytes needed);
 
-// The same for growing a volume with `layout` by `growth` bytes.
+// The same for adding `growth` bytes with `layout`. For a thick class, this checks only the upper
+// bound less spare, so LVM may still refuse.
 [[nodiscard]] Status check_growth(const model::VolumeGroup& group,
                                   const model::DeviceClass& device_class,
                                   const model::Layout& layout, model::Bytes growth);

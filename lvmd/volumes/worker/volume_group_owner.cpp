@@ -302,6 +302,7 @@ Error VolumeGroupOwner::explain(const model::VolumeGroup& group, const Plan& pla
   const auto is_refused = [&](const lvm::LvmCommand& command) {
     return !executor_.accepts(lvm::LvmCommand{command}.flag("--test"));
   };
+  if (plan.no_space && is_refused(plan.commands.front())) return *plan.no_space;
   if (plan.smallest && is_refused(plan.commands.front()) && executor_.accepts(*plan.smallest)) {
     error.code = Code::kResourceExhausted;
     error.reason = reason::kNotEnoughSpace;

@@ -56,6 +56,7 @@ model::VolumeGroup full_group() {
           .name = "vg0",
           .seqno = 42,
           .extent_size = {4194304},
+          .allocation_policy = "cling",
           .physical_volumes = {{.id = "pv0",
                                 .device = "/dev/vdb",
                                 .size = {100},

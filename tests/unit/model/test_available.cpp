@@ -38,16 +38,15 @@ Layout with_stripes(std::uint32_t stripes) {
 
 }  // namespace
 
-TEST_CASE("the largest volume is what LVM can allocate for the layout's stripes [P-AVAIL-2]",
-          "[model]") {
+TEST_CASE("the certain size holds for each choice of PVs for the stripes [P-AVAIL-2]", "[model]") {
   const auto [free, stripes, extents] =
       GENERATE(table<std::vector<std::uint64_t>, std::uint32_t, std::uint64_t>({
           {{}, 0, 0},
           {{0, 0}, 1, 0},
           {{10, 6, 2}, 0, 18},
           {{10, 6, 2}, 1, 18},
-          {{10, 6, 2}, 2, 16},
-          {{2, 10, 6}, 2, 16},
+          {{10, 6, 2}, 2, 12},
+          {{2, 10, 6}, 2, 12},
           {{10, 6, 2}, 3, 6},
           {{10, 6, 2}, 4, 0},
           {{5, 5}, 2, 10},
@@ -55,23 +54,23 @@ TEST_CASE("the largest volume is what LVM can allocate for the layout's stripes 
           // LVM uses up the first two PVs and then has only one PV left.
           {{4, 4, 4}, 2, 8},
           {{4, 4, 4, 4}, 2, 16},
-          {{9, 3, 3, 3}, 2, 18},
+          {{9, 3, 3, 3}, 2, 10},
       }));
   CAPTURE(free, stripes);
-  CHECK(largest_volume(group_with_free(free), with_stripes(stripes)) ==
+  CHECK(certain_size(group_with_free(free), with_stripes(stripes)) ==
         Bytes{extents * kExtentBytes});
 }
 
 TEST_CASE("PVs that are missing or not allocatable do not count [P-AVAIL-3]", "[model]") {
   VolumeGroup group = group_with_free({10, 6, 2});
   group.physical_volumes[0].missing = true;
-  CHECK(largest_volume(group, with_stripes(0)) == Bytes{8 * kExtentBytes});
+  CHECK(certain_size(group, with_stripes(0)) == Bytes{8 * kExtentBytes});
   group.physical_volumes[1].allocatable = false;
-  CHECK(largest_volume(group, with_stripes(0)) == Bytes{2 * kExtentBytes});
-  CHECK(largest_volume(group, with_stripes(2)) == Bytes{0});
+  CHECK(certain_size(group, with_stripes(0)) == Bytes{2 * kExtentBytes});
+  CHECK(certain_size(group, with_stripes(2)) == Bytes{0});
 }
 
-TEST_CASE("a thick class offers the largest volume less spare, at least 0 [P-AVAIL-1]", "[model]") {
+TEST_CASE("a thick class offers the certain size less spare, at least 0 [P-AVAIL-1]", "[model]") {
   const VolumeGroup group = group_with_free({10, 6});
   CHECK(available(group, {.spare = {0}}) == Bytes{16 * kExtentBytes});
   CHECK(available(group, {.spare = {3 * kExtentBytes}}) == Bytes{13 * kExtentBytes});
@@ -172,6 +171,7 @@ TEST_CASE("only PVs that the arguments name count [P-AVAIL-20]", "[model]") {
   CHECK(of({"/dev/sdb", "/dev/sdc"}) == Bytes{10 * kExtentBytes});
   CHECK(of({"-m1", "/dev/sdb", "/dev/sdc"}) == Bytes{3 * kExtentBytes});
   CHECK(of({"/dev/disk/by-id/x"}) == Bytes{20 * kExtentBytes});
+  CHECK(of({"/dev/sdb", "/dev/sdb"}) == Bytes{6 * kExtentBytes});
 }
 
 TEST_CASE("a group with a missing PV is unavailable, and the message names the PV [P-STATE-5]",
@@ -210,9 +210,9 @@ TEST_CASE("a pool at or above a high-water mark provisions nothing more [P-THIN-
 
 TEST_CASE("growth in several areas is limited by what all PVs can give", "[model]") {
   const VolumeGroup group = group_with_free({10, 6, 4});
-  CHECK(most_growth(group, 1, 1) == Bytes{20 * kExtentBytes});
-  CHECK(most_growth(group, 2, 2) == Bytes{20 * kExtentBytes});
-  CHECK(most_growth(group, 3, 2) == Bytes{8 * kExtentBytes});
-  CHECK(most_growth(group, 4, 4) == Bytes{0});
-  CHECK(most_growth(group_with_free({10, 2}), 2, 1) == Bytes{2 * kExtentBytes});
+  CHECK(possible_size(group, {}) == Bytes{20 * kExtentBytes});
+  CHECK(possible_size(group, {.stripes = 2}) == Bytes{20 * kExtentBytes});
+  CHECK(possible_size(group, {.stripes = 2, .parity = 1}) == Bytes{8 * kExtentBytes});
+  CHECK(possible_size(group, {.stripes = 4}) == Bytes{0});
+  CHECK(possible_size(group_with_free({10, 2}), {.copies = 2}) == Bytes{2 * kExtentBytes});
 }

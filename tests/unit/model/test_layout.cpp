@@ -55,16 +55,15 @@ TEST_CASE("the layout of arguments is the layout that lvcreate creates [P-AVAIL-
 TEST_CASE("PVs, allocation policy and region size are part of the layout [P-AVAIL-20]", "[model]") {
   CHECK(layout_of(Arguments{"/dev/sdb", "-i2", "/dev/sdc"}).devices ==
         Arguments{"/dev/sdb", "/dev/sdc"});
-  CHECK(layout_of(Arguments{"--alloc=cling"}).policy == AllocationPolicy::kCling);
-  CHECK(layout_of(Arguments{"-Cy"}).policy == AllocationPolicy::kContiguous);
+  CHECK(layout_of(Arguments{"--alloc=cling"}).policy == "cling");
+  CHECK(layout_of(Arguments{"-Cy"}).policy == "contiguous");
   CHECK(layout_of(Arguments{"-m1", "-R", "512k"}).region_size == Bytes{512U << 10U});
   CHECK(layout_of(Arguments{"-m1", "-R4"}).region_size == Bytes{4U << 20U});
 }
 
 TEST_CASE("an unknown argument makes a layout not computable, and keeps the stripes [P-AVAIL-21]",
           "[model]") {
-  const auto arguments = GENERATE(values<Arguments>({{"--alloc=anywhere"},
-                                                     {"--cachepool=p"},
+  const auto arguments = GENERATE(values<Arguments>({{"--cachepool=p"},
                                                      {"--nonsense"},
                                                      {"--type=vdo"},
                                                      {"--type=raid"},

@@ -137,6 +137,17 @@ TEST_CASE("the available space can be used to the last extent, and no more [P-CR
              Catch::Contains("free=" + std::to_string(row.extents * kExtent)));
 }
 
+TEST_CASE("LVM decides above the available space, and the spare stays free [P-CREATE-5]",
+          "[worker]") {
+  auto group = sample_group();
+  group.allocation_policy = "contiguous";
+  // One PV with 100 extents is certain. The class "spared" keeps 190 of the 200 extents free.
+  CHECK_FALSE(plan(request_for("ssd", 100 * kExtent), group).value().no_space);
+  CHECK(plan(request_for("ssd", 101 * kExtent), group).value().no_space);
+  CHECK(plan(request_for("spared", 10 * kExtent), group));
+  CHECK_FALSE(plan(request_for("spared", 11 * kExtent), group));
+}
+
 TEST_CASE("a plan for a layout that lvmd does not compute has the smallest command [P-CREATE-6]",
           "[worker]") {
   const auto planned = plan(request_for("optioned", 50 * kExtent));
