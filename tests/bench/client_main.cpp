@@ -25,14 +25,12 @@ constexpr std::int64_t kSize = std::int64_t{8} * 1024 * 1024;
 constexpr std::int64_t kGrownSize = 2 * kSize;
 // One extent, so that a thousand fit on the test VM's disk.
 constexpr std::int64_t kSeriesSize = std::int64_t{4} * 1024 * 1024;
-// Beside 10,000 volumes, TopoLVM's lvmd needs more than a minute for a snapshot.
 constexpr std::chrono::minutes kCallLimit{5};
 constexpr std::chrono::seconds kStartLimit{60};
 constexpr std::chrono::milliseconds kStartInterval{100};
 
 struct Options {
   std::string socket;
-  std::string bare_socket;
   std::string thick = "ssd";
   std::string thin = "thin";
   int reads = 0;
@@ -65,17 +63,14 @@ std::string name(const std::string& kind, int number) {
 
 class Calls {
  public:
-  explicit Calls(Options options)
-      : options_(std::move(options)), client_(options_.socket), bare_(options_.bare_socket) {}
+  explicit Calls(Options options) : options_(std::move(options)), client_(options_.socket) {}
 
   Status wait_until_ready() {
     for (const std::string& device_class : needed_classes()) {
       const auto ask = [&] { return status_of(client_.free_bytes(device_class)); };
       if (auto ready = bench::wait_until_ready(options_.socket, ask); !ready) return ready;
     }
-    if (options_.bare_socket.empty()) return {};
-    return bench::wait_until_ready(options_.bare_socket,
-                                   [this] { return status_of(bare_.health("")); });
+    return {};
   }
 
   // First the reads, so that the group has the volumes that it was given.
@@ -93,7 +88,6 @@ class Calls {
  private:
   // A series is of one class.
   std::vector<std::string> needed_classes() const {
-    if (options_.socket.empty()) return {};
     if (options_.reads > 0 || options_.changes > 0) return {options_.thick, options_.thin};
     return {options_.thick};
   }
@@ -101,21 +95,14 @@ class Calls {
   Status measure_reads() {
     if (options_.reads == 0) return {};
     std::vector<Step> steps;
-    if (!options_.bare_socket.empty())
-      steps.push_back({"empty RPC", [this](int) { return status_of(bare_.health("")); }});
-    if (!options_.bare_socket.empty() && !options_.socket.empty())
-      steps.push_back(
-          {"GetLVList from memory", [this](int) { return status_of(bare_.list(options_.thick)); }});
-    if (!options_.socket.empty()) {
-      for (const char* const kind : {"thick", "thin"})
-        steps.push_back({fmt::format("GetLVList {}", kind), [this, kind](int) {
-                           return status_of(client_.list(class_of(kind), kCallLimit));
-                         }});
-      for (const char* const kind : {"thick", "thin"})
-        steps.push_back({fmt::format("GetFreeBytes {}", kind), [this, kind](int) {
-                           return status_of(client_.free_bytes(class_of(kind), kCallLimit));
-                         }});
-    }
+    for (const char* const kind : {"thick", "thin"})
+      steps.push_back({fmt::format("GetLVList {}", kind), [this, kind](int) {
+                         return status_of(client_.list(class_of(kind), kCallLimit));
+                       }});
+    for (const char* const kind : {"thick", "thin"})
+      steps.push_back({fmt::format("GetFreeBytes {}", kind), [this, kind](int) {
+                         return status_of(client_.free_bytes(class_of(kind), kCallLimit));
+                       }});
     return measure_in_turns(steps, options_.reads);
   }
 
@@ -175,17 +162,12 @@ class Calls {
 
   Options options_;
   contract::Client client_;
-  contract::Client bare_;
 };
 
 // What can't be meant; empty when all is well.
 std::string complaint(const Options& options) {
   if (options.reads + options.changes + options.series == 0)
     return "nothing to measure: give --reads, --changes or --series";
-  if (options.socket.empty() && options.bare_socket.empty())
-    return "nobody to ask: give --socket or --bare";
-  if (options.socket.empty() && options.changes + options.series > 0)
-    return "--changes and --series need --socket";
   return {};
 }
 
@@ -199,9 +181,7 @@ int main(int argc, char** argv) try {
       "Times the calls of a running lvmd. A line of JSON per call on stdout. Leaves the volume "
       "group as it was, but for --series."};
   app.set_version_flag("--version", "bench-client " LVMD_VERSION);
-  app.add_option("--socket", options.socket, "path of lvmd's socket");
-  app.add_option("--bare", options.bare_socket,
-                 "path of bench-bare's socket: the reads are timed beside gRPC alone");
+  app.add_option("--socket", options.socket, "path of lvmd's socket")->required();
   app.add_option("--thick", options.thick, "a thick device class")->capture_default_str();
   app.add_option("--thin", options.thin, "a thin device class")->capture_default_str();
   for (const auto& [flag, times, what] :

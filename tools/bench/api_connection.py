@@ -13,7 +13,6 @@ from urllib.parse import urlsplit
 
 from tests.e2e.kube import ControlPlane
 
-from . import api_requests
 from .samples import BenchError
 
 GROUP_VERSION = "topolvm.io/v1"
@@ -65,10 +64,6 @@ class ApiConnection:
     def delete(self, path: str, name: str) -> None:
         """Requests the deletion of an object in the list at `path`."""
         self._send("DELETE", f"{path}/{name}")
-
-    def requests(self) -> api_requests.Requests:
-        """The number of requests to the API server until now."""
-        return api_requests.parse(self._send("GET", "/metrics").decode())
 
     def close(self) -> None:
         self._http.close()

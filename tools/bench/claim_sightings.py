@@ -13,20 +13,11 @@ Object = Mapping[str, Any]
 
 CLAIM, VOLUME, LOGICAL_VOLUME, POD = (
     "PersistentVolumeClaim", "PersistentVolume", "LogicalVolume", "Pod")
-MADE, READY, BOUND, SCHEDULED, RUNNING, GONE = (
-    "made", "ready", "bound", "scheduled", "running", "gone")
+BOUND, RUNNING, GONE = "bound", "running", "gone"
 
 
 def _is_bound(claim: Object) -> bool:
     return bool(claim.get("status", {}).get("phase") == "Bound")
-
-
-def _has_volume(logical_volume: Object) -> bool:
-    return bool(logical_volume.get("status", {}).get("volumeID"))
-
-
-def _is_scheduled(pod: Object) -> bool:
-    return bool(pod["spec"].get("nodeName"))
 
 
 def _runs(pod: Object) -> bool:
@@ -38,8 +29,8 @@ def _runs(pod: Object) -> bool:
 _MOMENTS: dict[str, dict[str, Callable[[Object], bool]]] = {
     CLAIM: {BOUND: _is_bound},
     VOLUME: {},
-    LOGICAL_VOLUME: {READY: _has_volume},
-    POD: {SCHEDULED: _is_scheduled, RUNNING: _runs},
+    LOGICAL_VOLUME: {},
+    POD: {RUNNING: _runs},
 }
 
 
@@ -62,8 +53,7 @@ class ClaimSightings:
             kind, name = found["kind"], found["metadata"]["name"]
             if change not in ("ADDED", "MODIFIED", "DELETED"):
                 raise BenchError(f"the watch failed: {line[:300]!r}")
-            reached = [MADE, *(moment for moment, is_there in _MOMENTS[kind].items()
-                               if is_there(found))]
+            reached = [moment for moment, is_there in _MOMENTS[kind].items() if is_there(found)]
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             raise BenchError(f"not an event of a watch: {line[:300]!r}") from error
         for moment in reached + ([GONE] if change == "DELETED" else []):

@@ -19,22 +19,20 @@ from .options import Options
 _ALL, _REPORT = "all", "report"
 # Name, module, description.
 _BENCHES = {
-    _ALL: ("everything", "peer, load, reconcile, csi and transfer, then report: 2.5 hours or more"),
-    "floor": ("floor", "the lower limits of the machine: lvm2_run alone, an empty RPC"),
-    "peer": ("peer", "lvmd and TopoLVM's lvmd in one VM, and the floor for comparison"),
-    "load": ("load", "lvmd: two groups at once, sustained changes, a thousand creates, memory, idle"),
-    "reconcile": ("reconcile", "the reconciler: time to a volume, 10,000 CRs, a restart, idle"),
-    "csi": ("csi", "claims, pods and calls with lvmd's CSI driver and TopoLVM's, in one cluster"),
+    _ALL: ("everything", "peer, load, reconcile, csi and transfer, then report"),
+    "peer": ("peer", "lvmd and TopoLVM's lvmd in one VM"),
+    "load": ("load", "lvmd: ten idle minutes, and memory over 10,000 calls"),
+    "reconcile": ("reconcile", "the reconciler: traffic and memory with 10,000 CRs, a restart"),
+    "csi": ("csi", "claims and pods with lvmd's CSI driver and TopoLVM's, in one cluster"),
     "transfer": ("transfer", "backup and restore of 1 GB, beside restic alone"),
 }
 _REPORT_TEXT = "no measurement: judges and draws the stored numbers"
 # TopoLVM's lvmd is measured in two halves.
 _FEWEST_CALLS = 2
-_CALLS, _CREATIONS, _TURNS = 30, 100, 2
+_CALLS, _PODS, _TURNS = 12, 10, 2
 _FEWEST_AGAINST = 40
-_FEWEST_VOLUMES, _MOST_VOLUMES = 12, 10_000
-# The largest number of CRs whose volumes fit on the VM's disk.
-_MOST_OWN = 1100
+# More volumes do not fit on the VM's disk.
+_FEWEST_VOLUMES, _MOST_VOLUMES = 12, 1100
 _FEWEST_OWN = 10
 _MOST_FOREIGN = 50_000
 # The size that leaves space for a snapshot, a restored copy and two repositories of it.
@@ -55,18 +53,16 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
     parser.add_argument("name", choices=list(texts), nargs="?", default=_ALL,
                         help=f"the measurement (default: {_ALL})")
     parser.add_argument("--calls", type=_calls, metavar="N",
-                        help=f"the number of calls of each kind (default: {_CALLS}); for reconcile, "
-                        f"of CRs created one after another, and for csi, of CreateVolume calls "
-                        f"(default: {_CREATIONS}); for transfer, of transfers of each kind "
+                        help=f"the number of calls of each kind (default: {_CALLS}); for csi, "
+                        f"of pods (default: {_PODS}); for transfer, of transfers of each kind "
                         f"(default: {_TURNS})")
     parser.add_argument("--against", metavar="COMMIT",
                         help="for peer: compare with an older commit of this repository instead of "
                         "TopoLVM's lvmd; exit code 1 if a call is slower by more than 5 %% beyond the "
                         f"noise. At least {_FEWEST_AGAINST} calls, the first number of --volumes")
-    parser.add_argument("--volumes", type=_volumes, nargs="+", default=[12, 1010, 10_000],
-                        metavar="N",
+    parser.add_argument("--volumes", type=_volumes, nargs="+", default=[12, 1010], metavar="N",
                         help="the number of volumes in the group; several numbers are measured one "
-                        "after another (default: 12 1010 10000). At 10,000, three calls are made")
+                        "after another (default: 12 1010)")
     parser.add_argument("--activate", action="store_true",
                         help="also activate the volumes that are added to the first 12")
     parser.add_argument("--own", type=_own, default=1000, metavar="N",
@@ -99,7 +95,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     output.mkdir(parents=True, exist_ok=True)
     options = Options(
         calls=arguments.calls or _CALLS, volumes=tuple(arguments.volumes),
-        activate=arguments.activate, creations=arguments.calls or _CREATIONS, own=arguments.own,
+        activate=arguments.activate, pods=arguments.calls or _PODS, own=arguments.own,
         foreign=arguments.foreign, turns=arguments.calls or _TURNS, megabytes=arguments.megabytes)
     if arguments.against:
         against = importlib.import_module("tools.bench.against")
@@ -129,7 +125,7 @@ def _volumes(text: str) -> int:
 
 
 def _own(text: str) -> int:
-    return _between(text, "CRs of one node", _FEWEST_OWN, _MOST_OWN)
+    return _between(text, "CRs of one node", _FEWEST_OWN, _MOST_VOLUMES)
 
 
 def _foreign(text: str) -> int:

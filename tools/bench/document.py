@@ -38,19 +38,18 @@ def filled(text: str, peer: Stored | None, load: Stored | None, reconcile: Store
 
 
 def _runs(*benches: Stored | None) -> str:
-    rows = [["command", "day", "in a VM with", "took"]]
+    rows = [["command", "commit", "VM"]]
     for stored in benches:
         for run in stored["runs"] if stored else ():
-            rows.append([f"`{run['command']}`", run["date"],
-                         f"{run['processors']} processors, {run['virtualisation']}",
-                         f"{run['minutes']:.0f} min"])
+            rows.append([f"`{run['command']}`", f"`{run['commit']}`",
+                         f"{run['processors']} processors, {run['virtualisation']}"])
     return _table(rows) if len(rows) > 1 else "There has been no run yet."
 
 
 def _targets(*benches: Stored | None) -> str:
     verdicts = judgement.judge(*benches)
-    rows = [["target", "wanted", "measured", "result"]]
-    rows += [[each.target, each.wanted, each.measured,
+    rows = [["target", "wanted", "measured", "commit", "result"]]
+    rows += [[each.target, each.wanted, each.measured, each.commit,
               each.outcome if each.met else f"**{each.outcome}**"] for each in verdicts]
     met = sum(each.met for each in verdicts)
     return f"{met} of {len(verdicts)} are met.\n\n{_table(rows)}"
@@ -61,15 +60,13 @@ def _calls(peer: Stored | None) -> str:
         return "`./dev bench peer` has not run yet."
     parts = []
     for volumes in sorted({entry["volumes"] for entry in peer["calls"]}):
-        rows = [["call", "lvmd", "floor", "TopoLVM's lvmd", "times as fast", "calls"]]
-        rows += [[entry["call"], *(_time(entry, who) for who in ("ours", "floor", "peer")),
-                  f"{entry['ratio']:.1f}", f"{entry['ours_calls']}, {entry['peer_calls']}"]
+        rows = [["call", "lvmd", "TopoLVM's lvmd", "times as fast"]]
+        rows += [[entry["call"], *(_time(entry, who) for who in ("ours", "peer")),
+                  f"{entry['ratio']:.1f}"]
                  for entry in peer["calls"] if entry["volumes"] == volumes]
-        same = next(each["p50_ms"] for each in peer["same_bytes"] if each["volumes"] == volumes)
-        rows.append([report.SAME_BYTES, "", milliseconds(same), "", "", ""])
         memory = next(each for each in peer["memory"] if each["volumes"] == volumes)
-        rows.append([report.MEMORY, f"{megabytes(memory['ours_pss_kb']):.1f}", "",
-                     f"{megabytes(memory['peer_pss_kb']):.1f}", "", ""])
+        rows.append([report.MEMORY, f"{megabytes(memory['ours_pss_kb']):.1f}",
+                     f"{megabytes(memory['peer_pss_kb']):.1f}", ""])
         parts.append(f"{volumes:,} volumes in the group, in ms:\n\n{_table(rows)}")
     return "\n\n".join(parts)
 
@@ -83,7 +80,8 @@ def _time(entry: Stored, who: str) -> str:
 def _figures(bench: str, rows: Callable[[Stored], list[list[str]]], stored: Stored | None) -> str:
     if stored is None:
         return f"`./dev bench {bench}` has not run yet."
-    return _table([["figure", "measured"], *rows(stored)[1:]])
+    heading = ["figure", f"measured at commit `{stored['runs'][0]['commit']}`"]
+    return _table([heading, *rows(stored)[1:]])
 
 
 def _table(rows: Sequence[Sequence[str]]) -> str:

@@ -13,8 +13,8 @@ from .options import Options
 
 
 def run(progress: Progress, output: Path, options: Options) -> int:
-    """Runs each measurement in a separate VM, as a run of one measurement does. The floor is
-    measured with the peer. If a measurement fails, the others still run."""
+    """Runs each measurement in a separate VM, as a run of one measurement does. If a measurement
+    fails, the others still run."""
     failed = False
     for measurement in (peer, load, reconcile, csi, transfer):
         try:

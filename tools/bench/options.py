@@ -7,12 +7,10 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Options:
-    """`calls` of each kind (with very many volumes, fewer), in groups of `volumes` volumes, one
-    number after another. The volumes that are added to the initial 12 of each group are inactive, or
-    active with `activate`.
+    """`calls` of each kind, in groups of `volumes` volumes, one number after another. The volumes
+    that are added to the initial 12 of each group are inactive, or active with `activate`.
 
-    For the reconciler: CRs created one after another, CRs of its node, and CRs of other nodes. For
-    the CSI drivers: `creations` CreateVolume calls.
+    For the reconciler: CRs of its node, and CRs of other nodes. For the CSI drivers: `pods`.
 
     For transfers: the number of each, and the MB of each.
     """
@@ -20,7 +18,7 @@ class Options:
     calls: int
     volumes: tuple[int, ...]
     activate: bool
-    creations: int
+    pods: int
     own: int
     foreign: int
     turns: int
@@ -33,11 +31,11 @@ class Options:
 
     def reconcile_words(self) -> str:
         """As arguments of `./dev bench reconcile`."""
-        return f"--calls {self.creations} --own {self.own} --foreign {self.foreign}"
+        return f"--own {self.own} --foreign {self.foreign}"
 
     def csi_words(self) -> str:
         """As arguments of `./dev bench csi`."""
-        return f"--calls {self.creations}"
+        return f"--calls {self.pods}"
 
     def transfer_words(self) -> str:
         """As arguments of `./dev bench transfer`."""

@@ -17,11 +17,10 @@ from tests.e2e.kube import ControlPlane
 from tests.e2e.kube.certificates import GUEST_VIEW_OF_HOST
 from tools.vm import Machine
 
-from . import create_calls, stage
+from . import stage
 from .api_connection import ApiConnection
 from .bench_vm import bench_vm
 from .byte_relay import ByteRelay
-from .create_calls import CreateCall
 from .samples import BenchError
 from .volume_watch import VolumeWatch
 
@@ -83,15 +82,6 @@ class ReconcileStage:
         command = _MEMORY.format(pid=self.reconciler.pid())
         dirty, rss = self.machine.run(command, check=True).output.split()
         return int(dirty), int(rss)
-
-    def create_calls(self, uids: list[str]) -> list[CreateCall]:
-        """The CreateLV of each of these objects. Raises BenchError if lvmd has none."""
-        found = create_calls.parse(self.machine.run(create_calls.COMMAND, check=True).output)
-        lacking = [uid for uid in uids if uid not in found]
-        if lacking:
-            raise BenchError(f"lvmd's journal has no CreateLV of {lacking[0]}, nor of "
-                             f"{len(lacking) - 1} others")
-        return [found[uid] for uid in uids]
 
     def _token(self) -> bytes:
         return self._pod.token().encode()

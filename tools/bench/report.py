@@ -12,16 +12,7 @@ READS = ("GetLVList thick", "GetLVList thin", "GetFreeBytes thick", "GetFreeByte
 CHANGES = ("CreateLV thick", "CreateLV thin", "CreateLVSnapshot", "ResizeLV", "RemoveLV thick",
            "RemoveLV thin")
 CALLS = CHANGES + READS
-EMPTY = "empty RPC"
-SAME_BYTES = "GetLVList from memory"
-"""A server that answers with the bytes of `GetLVList thick`, and does nothing else."""
 MEMORY = "memory (PSS, MB)"
-
-
-def floor_of(call: str) -> str:
-    """The lower limit of the call: for a change, the same change with the LVM library alone; for a
-    read, which needs no LVM, a call that does nothing."""
-    return EMPTY if call in READS else call
 
 
 def megabytes(kb: float) -> float:
@@ -36,21 +27,8 @@ class Round:
     volumes: int
     ours: Samples
     peer: Samples
-    floor: Samples
     ours_kb: int
     peer_kb: int
-
-
-def floor_report(rounds: Sequence[tuple[int, Samples]]) -> dict[str, Any]:
-    """The content of floor.json. Raises BenchError if a floor is missing."""
-    return {
-        "floors": [
-            {"call": call, "volumes": volumes, "p50_ms": _rounded(p50(floor, call)),
-             "min_ms": _rounded(min(floor[call])), "max_ms": _rounded(max(floor[call]))}
-            for volumes, floor in rounds
-            for call in _floors(floor)
-        ]
-    }
 
 
 def peer_report(rounds: Sequence[Round]) -> dict[str, Any]:
@@ -61,8 +39,6 @@ def peer_report(rounds: Sequence[Round]) -> dict[str, Any]:
     """
     return {
         "calls": [_entry(taken, call) for taken in rounds for call in CALLS],
-        "same_bytes": [{"volumes": taken.volumes, "p50_ms": _rounded(p50(taken.floor, SAME_BYTES))}
-                       for taken in rounds],
         "memory": [{"volumes": taken.volumes, "ours_pss_kb": taken.ours_kb,
                     "peer_pss_kb": taken.peer_kb} for taken in rounds],
     }
@@ -77,44 +53,23 @@ def _entry(taken: Round, call: str) -> dict[str, Any]:
         "peer_calls": len(taken.peer[call]),
         "ours_p50_ms": _rounded(ours),
         "peer_p50_ms": _rounded(peer),
-        "floor_p50_ms": _rounded(p50(taken.floor, floor_of(call))),
         "ours_middle_ms": _middle(taken.ours[call]),
         "peer_middle_ms": _middle(taken.peer[call]),
-        "floor_middle_ms": _middle(taken.floor[floor_of(call)]),
         "ratio": round(peer / ours, 2),
     }
 
 
-def _floors(floor: Samples) -> tuple[str, ...]:
-    """The floors that `./dev bench floor` measures, and those that a run beside lvmd adds."""
-    return (*CHANGES, EMPTY, *(call for call in (SAME_BYTES,) if call in floor))
-
-
-def floor_table(floor: Samples, volumes: int) -> str:
-    rows = [["", "p50", "min", "max", "calls"]]
-    for call in _floors(floor):
-        times = floor[call]
-        rows.append([call, milliseconds(p50(floor, call)), milliseconds(min(times)),
-                     milliseconds(max(times)), str(len(times))])
-    title = (f"floor, in ms: one lvm2_run in a warm process, one RPC that does nothing "
-             f"({volumes} volumes)")
-    return table(title, rows)
-
-
 def peer_table(taken: Round) -> str:
-    rows = [["", "ours", "min–max", "calls", "peer", "min–max", "calls", "peer ÷ ours", "floor"]]
+    rows = [["", "ours", "min–max", "calls", "peer", "min–max", "calls", "peer ÷ ours"]]
     for call in CALLS:
         entry = _entry(taken, call)
         rows.append([call, milliseconds(entry["ours_p50_ms"]), _range(taken.ours[call]),
                      str(entry["ours_calls"]), milliseconds(entry["peer_p50_ms"]),
                      _range(taken.peer[call]), str(entry["peer_calls"]),
-                     f"{entry['ratio']:.2f}", milliseconds(entry["floor_p50_ms"])])
-    same_bytes = taken.floor[SAME_BYTES]
-    rows.append([SAME_BYTES, milliseconds(p50(taken.floor, SAME_BYTES)), _range(same_bytes),
-                 str(len(same_bytes)), "", "", "", "", ""])
+                     f"{entry['ratio']:.2f}"])
     rows.append([MEMORY, f"{megabytes(taken.ours_kb):.1f}", "", "",
                  f"{megabytes(taken.peer_kb):.1f}", "", "",
-                 f"{taken.peer_kb / taken.ours_kb:.2f}", ""])
+                 f"{taken.peer_kb / taken.ours_kb:.2f}"])
     title = f"lvmd and TopoLVM's lvmd, p50 in ms ({taken.volumes} volumes, one client)"
     return table(title, rows)
 

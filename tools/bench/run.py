@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import subprocess
 import time
 from datetime import datetime, timezone
 from typing import Any
 
+from tools.dev.paths import ROOT
 from tools.vm import Machine
 
 
@@ -14,13 +16,17 @@ class Run:
 
     def __init__(self, command: str) -> None:
         self._command = command
+        self._commit = subprocess.run(
+            ["git", "describe", "--always", "--dirty", "--abbrev=8", "--exclude=*"], cwd=ROOT,
+            check=False, capture_output=True, text=True).stdout.strip() or "unknown"
         self._begin = time.monotonic()
 
     def told(self, machine: Machine) -> dict[str, Any]:
-        """The command, the day, the VM in which it ran, and the minutes until now."""
+        """The command, the commit, the day, the VM in which it ran, and the minutes until now."""
         virtual, processors = machine.run("systemd-detect-virt; nproc", check=True).output.split()
         return {
             "command": self._command,
+            "commit": self._commit,
             "date": datetime.now(timezone.utc).date().isoformat(),
             "virtualisation": "KVM" if virtual == "kvm" else "QEMU's emulation, without KVM",
             "processors": int(processors),

@@ -1,4 +1,4 @@
-"""The times of calls in the output of bench-floor and bench-client."""
+"""The times of calls in the output of bench-client."""
 
 from __future__ import annotations
 

@@ -9,28 +9,21 @@ from dataclasses import dataclass, replace
 
 from tools.vm import Machine
 
-from .programs import FOLDER
 from .samples import BenchError
 
-# A unit is at rest if it has used less than a fiftieth of one processor for this time. lvmd keeps
-# free memory for a second after its last work. It works for some seconds after a change: it writes
-# LVM's backups. And at most every five minutes it asks LVM which pools dmeventd monitors; that
-# command of LVM needs 11 MB.
+# A unit is at rest if it has used less than a fiftieth of one processor for this time. lvmd needs
+# more memory while it works, for example while it asks LVM which pools dmeventd monitors.
 _REST_SECONDS = 3
 _LONGEST_WORK_SECONDS = 120
 # Takes seconds on a quiet host, and many minutes on one that compiles at the same time.
 _SLOW_SECONDS = 1200
 _GROUP = """
 set -e
-vgcreate -q --physicalextentsize {extent} --metadatasize {metadata} vg0 \\
-  /dev/disk/by-id/virtio-data0
+vgcreate -q --physicalextentsize 4m --metadatasize 16m vg0 /dev/disk/by-id/virtio-data0
 lvcreate -q -y --type thin-pool -L 2G -n pool0 vg0
 for i in 1 2 3 4 5 6; do lvcreate -q -y -L 8M -n thick$i vg0; done
 for i in 1 2 3 4 5; do lvcreate -q -y -V 8M -n thin$i --thinpool vg0/pool0; done
 """
-# With extents of 4 MiB, LVM's default, more volumes of one extent do not fit on the disk beside the
-# measured ones.
-_MOST_LARGE = 1100
 _CONFIG = """\
 socket-name: {socket}
 device-classes:
@@ -41,7 +34,6 @@ device-classes:
     spare-gb: 0
     thin-pool: {{name: pool0, overprovision-ratio: 100.0}}
 """
-_OTHER_CLASS = "  - {name: other, volume-group: vg1, spare-gb: 0}\n"
 # When the unit is at rest, a line for each of its processes: PSS and private dirty memory in kB.
 _MEMORY = """
 set -eo pipefail
@@ -86,8 +78,6 @@ OURS = Daemon(
     config_extra="",
     start="systemctl start lvmd.socket lvmd.service",
 )
-# With a second class, on vg1.
-OURS_ON_TWO = replace(OURS, config_extra=_OTHER_CLASS)
 # With the CSI driver's sockets, as on a node of a cluster.
 OURS_WITH_CSI = replace(OURS, config_extra="csi: {}\n",
                         start="systemctl start lvmd.socket lvmd-csi.socket lvmd.service",
@@ -107,11 +97,9 @@ PEER = Daemon(
 )
 
 
-def make_group(machine: Machine, volumes: int = 0) -> int:
-    """Creates vg0 with pool0 and some volumes. Returns the number of its LVs, including the pool.
-    The extents and the space for metadata are sufficient to grow it to `volumes`."""
-    extent, metadata = ("4m", "16m") if volumes <= _MOST_LARGE else ("512k", "64m")
-    machine.run(_GROUP.format(extent=extent, metadata=metadata), timeout=_SLOW_SECONDS, check=True)
+def make_group(machine: Machine) -> int:
+    """Creates vg0 with pool0 and some volumes. Returns the number of its LVs, including the pool."""
+    machine.run(_GROUP, timeout=_SLOW_SECONDS, check=True)
     return count_volumes(machine)
 
 
@@ -119,11 +107,8 @@ def group_of(machine: Machine, volumes: int, activate: bool) -> int:
     """Creates vg0, or grows it, until it has `volumes` LVs, and returns their number. The numbers of
     successive calls must rise. LVM's archive of the metadata is empty then: beyond 128 MiB, reports
     of LVM contain a line that TopoLVM's lvmd cannot parse."""
-    exists = machine.run("vgs vg0").exit_code == 0
-    if exists and volumes > _MOST_LARGE:
-        machine.run("vgremove -q -f -y vg0", timeout=_SLOW_SECONDS, check=True)
-    if not exists or volumes > _MOST_LARGE:
-        make_group(machine, volumes)
+    if machine.run("vgs vg0").exit_code != 0:
+        make_group(machine)
     grown = grow_group(machine, volumes, activate)
     machine.run("find /etc/lvm/archive -name 'vg0_*.vg' -delete", check=True)
     return grown
@@ -216,18 +201,3 @@ def memory_of(machine: Machine, unit: str) -> Memory:
         raise BenchError(f"{unit} has no process: its memory can't be read")
     processes = [tuple(int(word) for word in line.split()) for line in lines]
     return Memory(sum(pss for pss, _ in processes), sum(dirty for _, dirty in processes))
-
-
-@contextmanager
-def bare_server(machine: Machine, copied: Daemon | None = None) -> Iterator[str]:
-    """In the context, bench-bare serves at the given socket. Its list is that of the daemon, which
-    must have answered before, or empty."""
-    socket = "/run/bench-bare.sock"
-    copy = f"--copy {copied.socket}" if copied else ""
-    machine.run("systemd-run --quiet --collect --service-type=exec --unit=bench-bare "
-                f"{FOLDER}/bench-bare --listen {socket} {copy}", check=True)
-    try:
-        yield socket
-    except Exception as error:
-        raise BenchError(f"{error}\n{_journal(machine, 'bench-bare')}") from error
-    machine.run("systemctl stop bench-bare", check=True)

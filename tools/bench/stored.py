@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 from pathlib import Path
 from typing import Any
 
@@ -30,7 +29,7 @@ def keep(folder: Path, kept: Path) -> None:
     for name in NAMES:
         for path in files(folder, name):
             _content(path)
-            shutil.copyfile(path, kept / path.name)
+            (kept / path.name).write_bytes(path.read_bytes())
 
 
 def read(folder: Path, name: str) -> dict[str, Any] | None:

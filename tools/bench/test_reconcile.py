@@ -4,83 +4,11 @@ import json
 import socket
 import threading
 import unittest
-from collections import Counter
 
-from . import api_requests, create_calls, made_up, reconcile, reconcile_report
+from . import made_up, reconcile_report
 from .byte_relay import ByteRelay, Traffic
-from .create_calls import CreateCall
 from .samples import BenchError
 from .sightings import Sighting, Sightings
-
-METRICS = """\
-# TYPE apiserver_request_total counter
-apiserver_request_total{code="200",group="topolvm.io",resource="logicalvolumes",scope="cluster",\
-subresource="",verb="LIST",version="v1"} 3
-apiserver_request_total{code="200",group="topolvm.cybozu.com",resource="logicalvolumes",\
-scope="cluster",subresource="",verb="LIST",version="v1"} 1
-apiserver_request_total{code="200",group="topolvm.io",resource="logicalvolumes",scope="resource",\
-subresource="status",verb="PATCH",version="v1"} 1.2e+03
-apiserver_request_total{code="409",group="topolvm.io",resource="logicalvolumes",scope="resource",\
-subresource="status",verb="PATCH",version="v1"} 2
-apiserver_request_total{code="200",group="topolvm.io",resource="logicalvolumes",scope="cluster",\
-subresource="",verb="WATCH",version="v1"} 9
-apiserver_request_total{code="200",group="",resource="nodes",scope="cluster",subresource="",\
-verb="LIST",version="v1"} 5
-apiserver_request_total{code="200",group="",resource="nodes",scope="resource",subresource="",\
-verb="GET",version="v1"} 1
-apiserver_request_total{code="201",group="",resource="configmaps",scope="resource",\
-subresource="",verb="POST",version="v1"} 7
-apiserver_request_terminations_total{code="200",resource="logicalvolumes",verb="LIST"} 4
-"""
-
-
-class ApiRequests(unittest.TestCase):
-    def test_what_the_reconciler_asks_for_in_both_groups(self) -> None:
-        self.assertEqual(api_requests.parse(METRICS), {
-            "LIST logicalvolumes": 4, "PATCH logicalvolumes/status": 1202, "GET nodes": 1})
-
-    def test_the_writes_among_them(self) -> None:
-        requests = Counter({"LIST logicalvolumes": 4, "PATCH logicalvolumes": 2,
-                            "PATCH logicalvolumes/status": 1, "POST events": 1, "GET nodes": 1})
-        self.assertEqual(api_requests.writes(requests), 4)
-        self.assertEqual(api_requests.writes(requests, "logicalvolumes"), 3)
-
-    def test_metrics_of_something_else_are_an_error(self) -> None:
-        with self.assertRaises(BenchError):
-            api_requests.parse("go_goroutines 8\n")
-
-
-def entry(message: str, volume: str, end: int, duration: int) -> str:
-    return json.dumps({"MESSAGE": message, "LVMD_LV": volume, "LVMD_DURATION_USEC": str(duration),
-                       "_SOURCE_REALTIME_TIMESTAMP": str(end),
-                       "__REALTIME_TIMESTAMP": str(end + 5)})
-
-
-class CreateCalls(unittest.TestCase):
-    def test_each_by_its_volume(self) -> None:
-        text = "\n".join([entry("CreateLV vg0/a: OK", "a", 5000, 2000),
-                          entry("RemoveLV vg0/a: OK", "a", 9000, 100),
-                          entry("CreateLVSnapshot vg0/s: OK", "s", 9000, 100)])
-        self.assertEqual(create_calls.parse(text), {"a": CreateCall(begin=3000, end=5000)})
-        self.assertEqual(create_calls.parse(text)["a"].milliseconds, 2.0)
-
-    def test_the_journals_own_time_where_there_is_no_other(self) -> None:
-        line = json.loads(entry("CreateLV vg0/a: OK", "a", 5000, 2000))
-        del line["_SOURCE_REALTIME_TIMESTAMP"]
-        self.assertEqual(create_calls.parse(json.dumps(line))["a"].end, 5005)
-
-    def test_what_is_no_entry_is_an_error_that_shows_it(self) -> None:
-        for line in ("Failed to sync", "[]", '{"MESSAGE": null}', '{"MESSAGE": "CreateLV x: OK"}'):
-            with self.subTest(line), self.assertRaisesRegex(BenchError, "journal"):
-                create_calls.parse(line)
-
-    def test_waiting_for_each_other_counts_once(self) -> None:
-        """Three at a time, one after another; then one that begins later."""
-        calls = [CreateCall(0, 1000), CreateCall(100, 2000), CreateCall(200, 3000),
-                 CreateCall(5000, 6000)]
-        self.assertEqual(create_calls.busy_milliseconds(calls), 4.0)
-        self.assertEqual(create_calls.busy_milliseconds(reversed(calls)), 4.0)
-        self.assertEqual(create_calls.busy_milliseconds([]), 0.0)
 
 
 def event(kind: str, name: str = "a", **status: str) -> bytes:
@@ -118,48 +46,12 @@ class Watched(unittest.TestCase):
 
 
 class Figures(unittest.TestCase):
-    def test_what_is_beyond_createlv(self) -> None:
-        calls = [CreateCall(0, 20_000), CreateCall(0, 30_000), CreateCall(0, 25_000)]
-        figure = reconcile_report.latency([50.0, 80.0, 75.0], calls)
-        self.assertEqual((figure["ms"], figure["median_ms"], figure["p99_ms"]),
-                         ([30.0, 50.0, 50.0], 50.0, 50.0))
-        self.assertEqual(figure["median_create_ms"], 25.0)
-
-    def test_one_in_a_hundred_may_be_larger_than_the_p99(self) -> None:
-        self.assertEqual(reconcile_report.percentile([float(n) for n in range(100)], 99), 98.0)
-        self.assertEqual(reconcile_report.percentile([3.0, 1.0, 2.0], 99), 3.0)
-
-    def test_at_once_beside_the_smaller_sum(self) -> None:
-        calls = [CreateCall(0, 10_000), CreateCall(0, 20_000)]
-        for alone, ratio in ((5.0, 2.2), (30.0, 1.1)):
-            figure = reconcile_report.at_once(22.0, calls, [alone])
-            self.assertEqual((figure["busy_ms"], figure["ratio"]), (20.0, ratio))
-
     def test_starts_are_compared_with_as_many_own_crs(self) -> None:
-        taken = [made_up.start(0, 0), made_up.start(100, 0), made_up.start(100, 5000),
-                 made_up.start(1000, 5000)]
-        taken[2]["received_bytes"] *= 2
-        figure = reconcile_report.starts(taken)
-        self.assertEqual((figure["own"], figure["foreign"]), (100, 5000))
-        self.assertEqual(figure["bytes_ratio"], round(250 / 130, 4))
-        self.assertEqual(figure["requests_ratio"], 1.0)
-        with self.assertRaises(BenchError):
-            reconcile_report.starts([made_up.start(100, 5000)])
+        self.assertEqual(reconcile_report.starts(100, 5000, 200, 250)["bytes_ratio"], 1.25)
 
     def test_the_largest_memory_counts(self) -> None:
         figure = reconcile_report.memory(100, 0, [(5000, 20_000), (6000, 19_000)])
         self.assertEqual((figure["private_dirty_kb"], figure["rss_kb"]), (6000, 20_000))
-
-    def test_a_new_cr_needs_two_writes_and_no_other_needs_any(self) -> None:
-        needed = {"PATCH logicalvolumes": 1, "PATCH logicalvolumes/status": 1, "PATCH nodes": 1}
-        for unchanged, changed, redundant in (
-                ({"LIST logicalvolumes": 3}, [needed], 0),
-                ({"PATCH nodes": 1}, [needed], 1),
-                ({}, [needed, {**needed, "PATCH logicalvolumes/status": 4}], 3)):
-            figure = reconcile_report.restart(1000, 0, unchanged, [5.0], changed)
-            self.assertEqual(figure["redundant_writes"], redundant)
-        with self.assertRaisesRegex(BenchError, "too few"):
-            reconcile_report.restart(1000, 0, {}, [5.0], [{"PATCH logicalvolumes": 1}])
 
     def test_the_slowest_first_write_counts(self) -> None:
         self.assertEqual(made_up.reconcile_json()[reconcile_report.RESTART]["slowest_ms"], 1100.0)
@@ -167,14 +59,10 @@ class Figures(unittest.TestCase):
     def test_lines_for_each_figure(self) -> None:
         rows = reconcile_report.rows(made_up.reconcile_json())
         self.assertEqual([name for name, _ in rows if name], list(reconcile_report.FIGURES))
-        self.assertIn(["", "130.0 kB, 3 requests with 100 own and 10,000 foreign CRs"], rows)
+        self.assertIn(["bytes at start", "131.3 kB with 100 own and 10,000 foreign CRs"], rows)
 
     def test_what_has_not_been_measured_has_none(self) -> None:
         self.assertEqual(reconcile_report.rows({"runs": [made_up.RUN]}), [["", "measured"]])
-
-    def test_starts_with_no_foreign_crs_and_with_more_and_more(self) -> None:
-        self.assertEqual(reconcile.foreign_steps(10_000), [0, 2500, 5000, 10_000])
-        self.assertEqual(reconcile.foreign_steps(0), [0])
 
 
 class Relay(unittest.TestCase):

@@ -7,15 +7,12 @@ from . import peer, report
 from .stage import with_copies
 from .samples import BenchError, joined, middle, parse_line
 
-FLOOR = {**{call: [400.0, 410.0, 430.0] for call in report.CHANGES}, report.EMPTY: [0.25],
-         report.SAME_BYTES: [2.0, 1.5, 9.0]}
 OURS = {call: [500.0, 480.0, 1000.0] for call in report.CALLS}
 PEER = {call: [1250.0, 1000.0, 1300.0] for call in report.CALLS}
 
 
 def taken(ours=OURS, theirs=PEER, volumes=12) -> report.Round:
-    return report.Round(volumes=volumes, ours=ours, peer=theirs, floor=FLOOR, ours_kb=30_000,
-                        peer_kb=41_000)
+    return report.Round(volumes=volumes, ours=ours, peer=theirs, ours_kb=30_000, peer_kb=41_000)
 
 
 class PeerReport(unittest.TestCase):
@@ -26,13 +23,9 @@ class PeerReport(unittest.TestCase):
     def test_a_change(self) -> None:
         self.assertEqual(self.calls["CreateLV thick"], {
             "call": "CreateLV thick", "volumes": 12, "ours_calls": 3, "peer_calls": 3,
-            "ours_p50_ms": 500.0, "peer_p50_ms": 1250.0, "floor_p50_ms": 410.0, "ratio": 2.5,
+            "ours_p50_ms": 500.0, "peer_p50_ms": 1250.0, "ratio": 2.5,
             "ours_middle_ms": [480.0, 1000.0], "peer_middle_ms": [1000.0, 1300.0],
-            "floor_middle_ms": [400.0, 430.0],
         })
-
-    def test_the_floor_of_a_read_is_an_empty_call(self) -> None:
-        self.assertEqual(self.calls["GetFreeBytes thin"]["floor_p50_ms"], 0.25)
 
     def test_the_calls(self) -> None:
         self.assertEqual(list(self.calls), [
@@ -49,10 +42,7 @@ class PeerReport(unittest.TestCase):
     def test_the_memory(self) -> None:
         self.assertEqual(self.stored["memory"],
                          [{"volumes": 12, "ours_pss_kb": 30_000, "peer_pss_kb": 41_000}])
-        self.assertEqual(set(self.stored), {"calls", "same_bytes", "memory"})
-
-    def test_the_same_bytes_from_memory(self) -> None:
-        self.assertEqual(self.stored["same_bytes"], [{"volumes": 12, "p50_ms": 2.0}])
+        self.assertEqual(set(self.stored), {"calls", "memory"})
 
     def test_the_ratio_is_of_the_exact_times(self) -> None:
         ours = {**OURS, "GetLVList thick": [0.0004]}
@@ -69,57 +59,28 @@ class PeerReport(unittest.TestCase):
 
     def test_the_table_has_a_row_for_each_call_and_the_memory(self) -> None:
         lines = report.peer_table(taken()).splitlines()
-        self.assertEqual(len(lines), 1 + 1 + len(report.CALLS) + 2)
+        self.assertEqual(len(lines), 1 + 1 + len(report.CALLS) + 1)
         self.assertRegex(lines[2],
-                         r"^ +CreateLV thick +500 +480–1000 +3 +1250 +1000–1300 +3 +2.50 +410$")
-        self.assertRegex(lines[-2], r"^ +GetLVList from memory +2.00 +1.50–9.00 +3$")
+                         r"^ +CreateLV thick +500 +480–1000 +3 +1250 +1000–1300 +3 +2.50$")
         self.assertRegex(lines[-1], r"^ +memory \(PSS, MB\) +30.7 +42.0 +1.37$")
 
 
 class Turns(unittest.TestCase):
     def test_each_is_early_and_late_with_half_of_the_calls(self) -> None:
-        turns = list(peer.turns(5, 12))
+        turns = list(peer.turns(5))
         self.assertEqual([who for who, _, _ in turns], [who for who, _, _ in reversed(turns)])
         self.assertEqual({who: [changes for each, changes, _ in turns if each == who]
-                          for who in (peer.PEER, peer.OURS, peer.FLOOR)},
-                         {peer.PEER: [1, 1], peer.OURS: [3, 2], peer.FLOOR: [3, 2]})
+                          for who in (peer.PEER, peer.OURS)},
+                         {peer.PEER: [1, 1], peer.OURS: [3, 2]})
 
     def test_the_peer_gets_fewer_calls_because_each_takes_seconds(self) -> None:
-        turns = list(peer.turns(10, 12))
-        self.assertEqual(sum(changes for who, changes, _ in turns if who == peer.PEER), 4)
+        turns = list(peer.turns(10))
+        self.assertEqual(sum(changes for who, changes, _ in turns if who == peer.PEER), 5)
         self.assertEqual(sum(changes for who, changes, _ in turns if who == peer.OURS), 10)
 
-    def test_thousands_of_volumes_get_three_calls(self) -> None:
-        turns = list(peer.turns(30, 10_000))
-        self.assertEqual({who: sum(changes for each, changes, _ in turns if each == who)
-                          for who in (peer.PEER, peer.OURS, peer.FLOOR)},
-                         {peer.PEER: 2, peer.OURS: 3, peer.FLOOR: 3})
-
     def test_each_turn_has_a_call(self) -> None:
-        for volumes in (12, 1010):
-            for who, changes, reads in peer.turns(2, volumes):
-                with self.subTest(who=who, volumes=volumes):
-                    self.assertGreater(min(changes, reads), 0)
-
-
-class FloorReport(unittest.TestCase):
-    def test_each_change_and_the_empty_call(self) -> None:
-        floors = report.floor_report([(12, FLOOR)])["floors"]
-        self.assertEqual([entry["call"] for entry in floors],
-                         [*report.CHANGES, report.EMPTY, report.SAME_BYTES])
-        self.assertEqual(floors[0], {"call": "CreateLV thick", "volumes": 12, "p50_ms": 410.0,
-                                     "min_ms": 400.0, "max_ms": 430.0})
-
-    def test_alone_it_has_no_list_to_answer_with(self) -> None:
-        alone = {call: times for call, times in FLOOR.items() if call != report.SAME_BYTES}
-        floors = report.floor_report([(12, alone)])["floors"]
-        self.assertEqual(floors[-1]["call"], report.EMPTY)
-        self.assertEqual(len(report.floor_table(alone, 12).splitlines()), 2 + len(floors))
-
-    def test_a_missing_floor_is_an_error_that_names_it(self) -> None:
-        lacking = {call: times for call, times in FLOOR.items() if call != report.EMPTY}
-        with self.assertRaisesRegex(BenchError, report.EMPTY):
-            report.floor_report([(12, lacking)])
+        for who, changes, reads in peer.turns(2):
+            self.assertGreater(min(changes, reads), 0, who.label)
 
 
 TEXT = """vg0 {

@@ -15,42 +15,22 @@ class Plots(unittest.TestCase):
     def test_changes_and_reads_of_each_number_of_volumes(self) -> None:
         panels = plots.bars(made_up.peer_json())
         self.assertEqual([(panel.volumes, panel.title) for panel in panels],
-                         [(volumes, title) for volumes in (12, 1010, 10_000)
+                         [(volumes, title) for volumes in (12, 1010)
                           for title in ("changes", "reads")])
         self.assertEqual(panels[1].calls, report.READS)
-        self.assertEqual(panels[1].heights, ((0.6,) * 4, (1000.0,) * 4, (0.5,) * 4))
+        self.assertEqual(panels[1].heights, ((0.6,) * 4, (1000.0,) * 4))
         self.assertEqual(panels[1].middles[0], ((0.6, 0.6),) * 4)
-
-    def test_each_change_by_the_number_of_volumes(self) -> None:
-        panels = plots.growth(made_up.peer_json())
-        self.assertEqual(tuple(panel.call for panel in panels), report.CHANGES)
-        self.assertEqual(panels[0].volumes, (12, 1010, 10_000))
-        self.assertEqual(panels[0].milliseconds, ((60.0,) * 3, (1000.0,) * 3, (100.0,) * 3))
 
     def test_numbers_that_are_older_than_a_call(self) -> None:
         peer = made_up.peer_json()
         peer["calls"] = [entry for entry in peer["calls"] if entry["call"] != "RemoveLV thin"]
         self.assertNotIn("RemoveLV thin", plots.bars(peer)[0].calls)
-        self.assertNotIn("RemoveLV thin", [panel.call for panel in plots.growth(peer)])
-
-    def test_a_mean_of_each_hundred_creates_in_their_middle(self) -> None:
-        series = plots.creates(made_up.load_json())
-        self.assertEqual((series.numbers[0], series.numbers[-1]), (1, 1000))
-        self.assertEqual(series.mean_numbers[:2], (50.5, 150.5))
-        self.assertEqual(series.means, (10.0,) * 9 + (20.0,))
 
     def test_memory_in_millions_of_bytes(self) -> None:
         series = plots.memory(made_up.load_json())
         self.assertEqual(series.calls, tuple(range(0, 10_001, 1000)))
         self.assertEqual(series.private_dirty, (15.36,) * 11)
         self.assertEqual(series.volumes, 1010)
-
-    def test_starts_by_foreign_and_by_own_crs(self) -> None:
-        by_foreign, by_own = plots.starts(made_up.reconcile_json())
-        self.assertEqual(by_foreign.crs, (0, 2500, 5000, 10_000))
-        self.assertEqual(by_foreign.kilobytes, (130.0,) * 4)
-        self.assertEqual(by_own.crs, (0, 100, 1000))
-        self.assertEqual(by_own.requests, (3, 3, 5))
 
 
 class Stored(unittest.TestCase):
@@ -104,18 +84,13 @@ class Document(unittest.TestCase):
     def test_the_tables_are_made_anew_and_the_words_stay(self) -> None:
         self.assertNotIn("old", self.text)
         self.assertEqual(self.text.count("more words"), len(BLOCKS))
-        for row in ("| `./dev bench peer --calls 2` | 2026-01-02 | 2 processors, KVM | 17 min |",
-                    "| RemoveLV thick at ~12, beside the LVM library | ≤ 0.65 × | 0.60 × | met |",
-                    "| CreateLV thick | 60 (60–60) | 100 (100–100) | 1000 (1000–1000) | 16.7 | 1, 1 |",
-                    "| GetLVList from memory |  | 0.40 |  |  |  |",
-                    "| idle | 0 forks, no LVM command, 0.050 % of a processor |",
-                    "| restart with 1,000 own CRs: first write | ≤ 2.00 s | 1.10 s | met |",
-                    "|  | 1030.0 kB, 5 requests with 1,000 own and 10,000 foreign CRs |",
-                    "| CreateVolume, faster than TopoLVM | ≥ 3.00 × | 5.00 × | met |",
-                    "| stage and publish | median 220 ms, by hand 200 ms: 1.10 times (20 volumes) |",
-                    "| files: one of 1 GB: restore, beside restic alone | ≤ 1.20 × | 1.10 × | met |",
-                    "| files: one of 1 GB, second backup | 1.1 s, restic alone 1.0 s: 1.10 times "
-                    "(3 turns), 0.10 of the first |"):
+        for row in ("| `./dev bench peer --calls 2` | `0123abcd` | 2 processors, KVM |",
+                    "| RemoveLV thick at 12: speedup | ≥ 3.00× | 17× | 0123abcd | met |",
+                    "| CreateLV thick | 60 (60–60) | 1000 (1000–1000) | 16.7 |",
+                    "| figure | measured at commit `0123abcd` |",
+                    "| idle | no LVM command, 0.050 % of a processor |",
+                    "| files: one of 1 GB, second backup | 1.1 s, restic alone 1.0 s, "
+                    "0.10 of the first |"):
             self.assertIn(f"\n{row}\n", self.text)
 
     def test_filling_again_changes_nothing(self) -> None:
@@ -126,8 +101,8 @@ class Document(unittest.TestCase):
 
     def test_what_falls_short_stands_out(self) -> None:
         load = made_up.load_json()
-        load[load_report.IDLE]["forks"] = 3
-        self.assertIn("| none | 3 | **short by 3** |",
+        load[load_report.IDLE]["processor_percent"] = 0.1
+        self.assertIn("| **short by 100.0 %** |",
                       document.filled(TEXT, made_up.peer_json(), load, None, None, None))
 
     def test_without_a_run_it_says_so(self) -> None:

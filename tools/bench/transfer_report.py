@@ -67,8 +67,7 @@ def rows(stored: Mapping[str, Any]) -> list[list[str]]:
 
 def _told(figure: Mapping[str, Any], step: str) -> str:
     each = figure[step]
-    told = (f"{each['ours_median_s']:.1f} s, restic alone {each['restic_median_s']:.1f} s: "
-            f"{each['ratio']:.2f} times ({len(each['ours_s'])} turns)")
+    told = f"{each['ours_median_s']:.1f} s, restic alone {each['restic_median_s']:.1f} s"
     return f"{told}, {figure['of_first']:.2f} of the first" if step == AGAIN else told
 
 
