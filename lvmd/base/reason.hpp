@@ -77,6 +77,8 @@ inline constexpr std::string_view kHostDiskUnusable = "HOST_DISK_UNUSABLE";
 inline constexpr std::string_view kReloaded = "RELOADED";
 inline constexpr std::string_view kStopping = "STOPPING";
 
+// The kernel did not follow a change of LVM's metadata.
+inline constexpr std::string_view kKernelDiffers = "KERNEL_DIFFERS";
 // Failures of LVM that no other reason covers.
 inline constexpr std::string_view kLvmFailed = "LVM_FAILED";
 

@@ -5,6 +5,7 @@ devmapper = static_library(
   'device_name.cpp',
   'dm_control.cpp',
   'dm_task.cpp',
+  'group_devices.cpp',
   'pv_watch.cpp',
   'resume.cpp',
   'target_status.cpp',

@@ -29,6 +29,11 @@ int result(long done) { return done == 0 ? 0 : -errno; }
 
 void keep_aio_context() { kept.enabled = true; }
 
+void discard_aio_context() {
+  if (kept.context != 0 && !kept.in_use) ::syscall(SYS_io_destroy, kept.context);
+  kept = {.enabled = kept.enabled};
+}
+
 }  // namespace lvmd::lvm
 
 // The dynamic linker finds these definitions before libaio's, also for the program's libraries.

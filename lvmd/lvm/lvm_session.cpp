@@ -3,10 +3,11 @@
 #include <lvm2cmd.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <clocale>
-#include <optional>
-#include <utility>
 
+#include "lvmd/base/log.hpp"
+#include "lvmd/lvm/aio_context.hpp"
 #include "lvmd/lvm/device_search.hpp"
 #include "lvmd/lvm/udev_scan.hpp"
 
@@ -19,10 +20,12 @@ LvmOutcome* collecting = nullptr;
 
 void collect(int level, const char* /*file*/, int /*line*/, int /*dm_errno*/, const char* message) {
   if (collecting == nullptr || message == nullptr) return;
-  if (level == LVM2_LOG_FATAL || level == LVM2_LOG_ERROR)
+  if (level == LVM2_LOG_FATAL || level == LVM2_LOG_ERROR) {
     collecting->errors.emplace_back(message);
-  else if (level == LVM2_LOG_PRINT)
+    discard_aio_context();
+  } else if (level == LVM2_LOG_PRINT) {
     collecting->printed.emplace_back(message);
+  }
 }
 
 // lvm2_run returns LVM2_COMMAND_SUCCEEDED (1) where lvm(8) exits with 0.
@@ -66,21 +69,47 @@ Status LvmSession::open_library() {
   return {};
 }
 
+void LvmSession::distrust_ioctl_override() {
+  ioctl_override_ = Override::kMisses;
+  log::warning(
+      "lvmd's override of ioctl() has no effect on this LVM library, so LVM wipes new "
+      "volumes itself and waits for udev, which is slower");
+}
+
 Result<LvmOutcome> LvmSession::run(const LvmCommand& command) {
+  if (!command.is_wiped_by_caller()) return run_as_given(command);
+  if (ioctl_override_ == Override::kUnknown) {
+    // This command asks device-mapper for its version, and changes nothing.
+    if (auto asked = run_as_given(LvmCommand{"version"}.only_devices(command.devices())); !asked)
+      return asked;
+    if (ioctl_override_ == Override::kUnknown) distrust_ioctl_override();
+  }
+  if (ioctl_override_ == Override::kMisses) return run_as_given(LvmCommand{command}.wiped_by_lvm());
+  const WithoutUdevScan hidden;
+  const unsigned flagged = ioctl_counts().flagged_resumes;
+  auto outcome = run_as_given(command);
+  if (outcome && outcome->succeeded() && ioctl_counts().flagged_resumes == flagged &&
+      std::ranges::count(*command.arguments(), "--test") == 0)
+    distrust_ioctl_override();
+  return outcome;
+}
+
+Result<LvmOutcome> LvmSession::run_as_given(const LvmCommand& command) {
   const auto line = with_settings(command).line();
   if (!line) return std::unexpected(line.error());
 
   const ProcessAttributes restored;
   if (handle_ == nullptr)
     if (auto opened = open_library(); !opened) return std::unexpected(opened.error());
-  std::optional<WithoutUdevScan> hidden;
-  if (command.is_wiped_by_caller()) hidden.emplace();
+  const unsigned calls = ioctl_counts().device_mapper_calls;
   const OnlyDevicesFound search{command.devices()};
   LvmOutcome outcome;
   collecting = &outcome;
   outcome.exit_code = to_exit_code(lvm2_run(handle_, line->c_str()));
   collecting = nullptr;
-  hidden.reset();
+  if (ioctl_override_ == Override::kUnknown && ioctl_counts().device_mapper_calls != calls)
+    ioctl_override_ = Override::kWorks;
+  if (!outcome.succeeded()) discard_aio_context();
   // After a command line that the library could not parse, it keeps the --addtag values as pointers
   // into freed memory and adds them to the next command (observed in a volume's tags). So lvmd
   // initialises the library again.

@@ -27,7 +27,13 @@ class LvmSession final : public LvmRunner {
   LvmSession() = default;
 
   [[nodiscard]] Status open_library();
+  [[nodiscard]] Result<LvmOutcome> run_as_given(const LvmCommand& command);
+  void distrust_ioctl_override();
 
+  // Whether WithoutUdevScan has an effect on this build of the library. If not, LVM wipes new
+  // volumes itself.
+  enum class Override { kUnknown, kWorks, kMisses };
+  Override ioctl_override_ = Override::kUnknown;
   // nullptr after a command line that the library could not parse, until the next run().
   void* handle_ = nullptr;
 };

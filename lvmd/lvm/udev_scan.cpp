@@ -13,17 +13,22 @@ namespace {
 // ioctl() below has no other access to it. It changes only while the process has one thread.
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 bool suppressed = false;
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+thread_local IoctlCounts counts;
 
 // The kernel passes these bits to udev in the event of a resume, as DM_COOKIE.
 void add_flag(dm_ioctl& request) {
-  if ((request.flags & DM_SUSPEND_FLAG) == 0)
-    request.event_nr |= DM_SUBSYSTEM_UDEV_FLAG0 << DM_UDEV_FLAGS_SHIFT;
+  if ((request.flags & DM_SUSPEND_FLAG) != 0) return;
+  request.event_nr |= DM_SUBSYSTEM_UDEV_FLAG0 << DM_UDEV_FLAGS_SHIFT;
+  ++counts.flagged_resumes;
 }
 
 }  // namespace
 
 WithoutUdevScan::WithoutUdevScan() { suppressed = true; }
 WithoutUdevScan::~WithoutUdevScan() { suppressed = false; }
+
+IoctlCounts ioctl_counts() { return counts; }
 
 }  // namespace lvmd::lvm
 
@@ -36,6 +41,7 @@ extern "C" __attribute__((visibility("default"))) int ioctl(int fd, unsigned lon
   va_start(arguments, request);
   void* const argument = va_arg(arguments, void*);
   va_end(arguments);
+  if (_IOC_TYPE(request) == DM_IOCTL) ++lvmd::lvm::counts.device_mapper_calls;
   if (lvmd::lvm::suppressed && request == DM_DEV_SUSPEND)
     lvmd::lvm::add_flag(*static_cast<dm_ioctl*>(argument));
   return kNext(fd, request, argument);

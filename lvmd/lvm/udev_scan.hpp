@@ -20,4 +20,12 @@ class WithoutUdevScan {
   ~WithoutUdevScan();
 };
 
+// What the override of ioctl() has seen in this thread. It shows whether the library calls the
+// override.
+struct IoctlCounts {
+  unsigned device_mapper_calls = 0;
+  unsigned flagged_resumes = 0;
+};
+[[nodiscard]] IoctlCounts ioctl_counts();
+
 }  // namespace lvmd::lvm

@@ -119,6 +119,9 @@ struct LogicalVolume {
   std::optional<PoolUsage> usage{};
   // Only for a thin pool that has a thin-pool target in the kernel.
   std::optional<PoolCondition> pool_condition{};
+  // For an active thin pool: LVM has committed a creation or deletion that the kernel has not
+  // applied. Frames do not contain it.
+  bool has_pending_message = false;
   // Only for an active RAID volume or mirror.
   std::optional<Redundancy> redundancy{};
   // A PV that the volume uses is missing.

@@ -1,11 +1,17 @@
 #include "lvmd/server/host.hpp"
 
+#include <utility>
+
 #include "lvmd/base/reason.hpp"
+#include "lvmd/server/incomplete_requests.hpp"
 
 namespace lvmd::server {
 
 CallRecord Host::record(std::string_view method, const Context& context, log::Priority success) {
-  return CallRecord{method, peers_.find(context.peer()), success, metrics_};
+  auto peer = peers_.find(context.peer());
+  if (auto* const requests = IncompleteRequests::installed(); requests != nullptr && peer)
+    requests->verify_counting();
+  return CallRecord{method, std::move(peer), success, metrics_};
 }
 
 Status Host::begin_call() {

@@ -6,6 +6,8 @@
 #include <atomic>
 #include <span>
 
+#include "lvmd/base/log.hpp"
+
 namespace lvmd::server {
 namespace {
 
@@ -40,6 +42,7 @@ std::vector<IncompleteRequests::Ended> IncompleteRequests::count(int connection,
   const std::lock_guard lock{mutex_};
   const auto found = connections_.find(connection);
   if (found == connections_.end() || found->second.ended) return {};
+  verified_ = true;
   auto& [socket, frames, held, ended] = found->second;
   if (size == 0) {
     release(found->second);
@@ -60,6 +63,13 @@ bool IncompleteRequests::has_ended(int connection) const {
   const std::lock_guard lock{mutex_};
   const auto found = connections_.find(connection);
   return found != connections_.end() && found->second.ended;
+}
+
+void IncompleteRequests::verify_counting() {
+  if (!verified_.exchange(true))
+    log::warning(
+        "lvmd's override of recvmsg() has no effect on this gRPC library, so only the "
+        "memory limit of lvmd-server restricts incomplete requests");
 }
 
 void IncompleteRequests::install() { installed_object() = this; }

@@ -8,6 +8,7 @@
 
 #include <sys/socket.h>
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -57,6 +58,10 @@ class IncompleteRequests {
   // Whether the connection was ended for the limit. What it still has to read must not be read.
   [[nodiscard]] bool has_ended(int connection) const;
 
+  // Call it when a request has arrived on a connection. Logs one warning if received() was never
+  // called, because then this build of gRPC bypasses the program's recvmsg().
+  void verify_counting();
+
   // Makes this the object of the process, for received_messages.cpp, until it is destroyed.
   void install();
   // Null without one.
@@ -79,6 +84,7 @@ class IncompleteRequests {
   [[nodiscard]] std::vector<Ended> count(int connection, const msghdr& message, std::size_t size);
 
   const std::function<void(const Ended&)> ended_;
+  std::atomic<bool> verified_ = false;
   mutable std::mutex mutex_;
   std::map<std::string, Socket> sockets_;
   std::map<int, Connection> connections_;

@@ -24,13 +24,16 @@ std::string origin_of(const metadata::LvMetadata& lv) {
   return lv.is(metadata::LvMark::kPendingDelete) ? std::string{} : lv.origin;
 }
 
+// LVM commits its transaction id before it sends the change to the kernel.
+bool is_pending(const metadata::LvMetadata& lv, const model::ThinPoolState& state) {
+  return lv.has_messages && state.transaction_id + 1 == lv.transaction_id;
+}
+
 model::PoolCondition pool_condition(const metadata::LvMetadata& lv,
                                     const model::ThinPoolState& state) {
-  // LVM commits its transaction id before it sends the change to the kernel.
-  const bool is_pending = lv.has_messages && state.transaction_id + 1 == lv.transaction_id;
   return {.kernel = model::kernel_health(state),
           .kernel_transaction = state.transaction_id,
-          .metadata_transaction = is_pending ? state.transaction_id : lv.transaction_id};
+          .metadata_transaction = is_pending(lv, state) ? state.transaction_id : lv.transaction_id};
 }
 
 model::LogicalVolume volume(const metadata::LvMetadata& lv,
@@ -59,6 +62,7 @@ model::LogicalVolume volume(const metadata::LvMetadata& lv,
       .device = device,
       .usage = shows_usage ? pool_state->usage : std::nullopt,
       .pool_condition = shows_usage ? std::optional{pool_condition(lv, *pool_state)} : std::nullopt,
+      .has_pending_message = shows_usage && is_pending(lv, *pool_state),
       .redundancy = active.redundancy(lv),
       .partial = lv.partial};
 }

@@ -8,6 +8,8 @@ import time
 import unittest
 from collections.abc import Callable
 
+import pytest
+
 from .node import Node, machine
 
 MIB = 1 << 20
@@ -127,6 +129,29 @@ class Isolation(unittest.TestCase):
         self.await_health("vg_h", "SERVING", 15)
         self.create_and_remove("hangs")
 
+    def test_calls_that_already_wait_for_a_disk_that_hangs(self) -> None:
+        """[P-STATE-8]"""
+        request = {"device_class": "hangs", "size_bytes": 8 * MIB}
+        self.node.write("/run/lvmd.failpoint", "worker.begun\n")
+        self.addCleanup(self.node.shell, "rm -f /run/lvmd.failpoint")
+        self.node.begin("running", "CreateLV", name="running", **request)
+        self.node.shell("until pgrep -x worker.begun; do sleep 0.1; done")
+        self.node.begin("queued", "CreateLV", name="queued", **request)
+        # LVM would skip a suspended device, so the disk delays its I/O until the next swap().
+        linear = self.node.shell("dmsetup table slow")
+        begin, sectors, _, disk, offset = linear.split()
+        self.swap(f"{begin} {sectors} delay {disk} {offset} 600000", "--noudevsync")
+        self.addCleanup(self.swap, linear)
+        self.node.shell("rm /run/lvmd.failpoint")
+        answers = [self.node.end("running"), self.node.end("queued")]
+        self.assertEqual([answer.code for answer in answers], ["UNAVAILABLE"] * 2, answers)
+        self.assertEqual(self.node.call("CreateLV", name="running", **request).code, "UNAVAILABLE")
+        self.swap(linear)
+        # The command runs on, but the change that had not begun is dropped.
+        self.wait(lambda: self.node.call("RemoveLV", name="running", device_class="hangs").ok, 30)
+        self.assertNotIn("queued", self.node.shell("lvs vg_h"))
+
+    @pytest.mark.long
     def test_a_disk_that_hangs_while_its_group_is_read(self) -> None:
         """[P-STATE-8]: a program writes to it all the time, so the group is read all the time."""
         self.node.shell("systemd-run -q --unit=writes sh -c "
@@ -139,6 +164,7 @@ class Isolation(unittest.TestCase):
         self.node.shell("dmsetup resume slow")
         self.await_health("vg_h", "SERVING", 15)
 
+    @pytest.mark.long
     def test_a_disk_that_hangs_while_dmeventd_is_asked_for_a_pool(self) -> None:
         """[P-STATE-8]: the query to LVM ends first, then the limit of the next read applies."""
         self.node.shell("lvcreate -q -y -L 32M -T vg_h/pool")
@@ -157,6 +183,7 @@ class Isolation(unittest.TestCase):
         self.node.shell("dmsetup resume slow")
         self.await_health("vg_h", "SERVING", 15)
 
+    @pytest.mark.long
     def test_a_disk_that_the_hypervisor_does_not_serve(self) -> None:
         """[P-STATE-8, P-HEALTH-7]: device-mapper does not show that it hangs."""
         self.create_and_remove("hangs")
@@ -182,6 +209,7 @@ class Isolation(unittest.TestCase):
         self.await_health("vg_h", "SERVING", 15)
         self.create_and_remove("hangs")
 
+    @pytest.mark.long
     def test_a_disk_that_hangs_before_lvmd_starts_on_a_host_with_a_devices_file(self) -> None:
         """[P-STATE-7]"""
         self.node.shell("mkdir -p /etc/lvm/devices && lvm lvmdevices --config "
@@ -218,6 +246,7 @@ class Isolation(unittest.TestCase):
         workers = self.node.shell("pgrep -fc '^/usr/lib/lvmd/lvmd-worker vg_h' || true")
         self.assertEqual(workers, "1")
 
+    @pytest.mark.long
     def test_a_command_that_is_slow_is_named(self) -> None:
         """[P-HEALTH-8]"""
         self.node.must("CreateLV", name="iso", device_class="hangs", size_bytes=8 * MIB)
@@ -239,10 +268,11 @@ class Isolation(unittest.TestCase):
         volumes = self.node.must("GetLVList", device_class="hangs").get("volumes", [])
         self.assertNotIn("iso", [volume["name"] for volume in volumes])
 
-    def swap(self, table: str) -> None:
+    def swap(self, table: str, options: str = "") -> None:
         self.node.shell(f"dmsetup suspend --nolockfs slow && dmsetup reload slow --table '{table}' "
-                        "&& dmsetup resume slow")
+                        f"&& dmsetup resume {options} slow")
 
+    @pytest.mark.long
     def test_a_disk_on_the_network_whose_server_stops(self) -> None:
         """[P-STATE-8]"""
         self.node.write("/run/case/nbd.py", _NBD)
@@ -286,6 +316,7 @@ class Isolation(unittest.TestCase):
                         "http://x/metrics | grep -E '^lvmd_heartbeat_age_seconds\\{child=\"lvmd-worker "
                         "vg_n\"\\} [0-9]' && exit 0; sleep 0.5; done; exit 1")
 
+    @pytest.mark.long
     def test_reads_while_a_worker_outlives_its_lvmd(self) -> None:
         """[P-RUN-10]"""
         self.node.must("CreateLV", name="iso", device_class="hangs", size_bytes=8 * MIB)
@@ -316,6 +347,7 @@ class Isolation(unittest.TestCase):
         """Returns the time in seconds. Fails after `limit` seconds of a real processor."""
         return self.wait(lambda: self.node.call("GetLVList", device_class=device_class).ok, limit)
 
+    @pytest.mark.long
     def test_reads_come_back_at_once_after_kills_in_quick_succession(self) -> None:
         """[P-RUN-6, P-RUN-10]"""
         for _ in range(4):

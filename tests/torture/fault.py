@@ -23,12 +23,18 @@ class Fault(ABC):
     """The time in seconds until it is healed."""
     told: bool = False
     """True if health must report NOT_SERVING while the fault lasts."""
+    pools: str = ""
+    """With "empty" the round begins with new pools, and with "inactive" with used pools that are
+    inactive. The first fault then does not wait for the client's progress."""
     off: str = ""
     """The reason why the kind runs only on request; "" if it runs by default."""
 
     def __init__(self, stage: Stage, chance: random.Random) -> None:
         self.stage = stage
         self.random = chance
+
+    def prepare(self) -> None:
+        """Runs before the client starts."""
 
     @abstractmethod
     def inject(self) -> None: ...

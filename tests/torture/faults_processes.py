@@ -74,6 +74,33 @@ class KillAll(_ToProcess):
                              for pid in self.stage.pids(prefix)])
 
 
+class KillWithEmptyPools(Fault):
+    name = "kill-empty-pools"
+    how = "the round begins with new pools; SIGKILL of lvmd, first while it activates a pool"
+    pools = "empty"
+    times = 3
+    # LVM runs thin_check when the parts of a pool are active and the pool is not.
+    _CHECK = b"""#!/bin/bash
+[[ -b ${!#} ]] && mkdir /run/torture-check 2>/dev/null && sleep 60
+exec /usr/sbin/thin_check "$@"
+"""
+
+    def prepare(self) -> None:
+        self.stage.machine.write_file("/usr/local/bin/slow-check", self._CHECK, 0o755)
+        self.stage.shell("rm -rf /run/torture-check; echo 'global { thin_check_executable = "
+                         "\"/usr/local/bin/slow-check\" }' >/etc/lvm/lvmlocal.conf")
+
+    def inject(self) -> None:
+        self.stage.shell("until test -d /run/torture-check; do sleep 0.1; done; "
+                         ": >/etc/lvm/lvmlocal.conf; systemctl kill -s KILL lvmd.service || true")
+
+
+class KillWithInactivePools(KillWithEmptyPools):
+    name = "kill-inactive-pools"
+    how = "the round begins with inactive pools; SIGKILL of lvmd, first while it activates a pool"
+    pools = "inactive"
+
+
 class KillStorm(_ToProcess):
     name = "kill-storm"
     how = "SIGKILL of a process picked at random, eight times, a second apart at most"
@@ -138,6 +165,7 @@ class PowerCut(Fault):
 
 FAULTS: list[type[Fault]] = [
     *_of_each(_Kill, "kill", "SIGKILL of the {}"), KillAll, KillStorm,
+    KillWithEmptyPools, KillWithInactivePools,
     *_of_each(_Stop, "stop", "SIGSTOP of the {}, SIGCONT after 2 to 5 s"),
     Freeze, Restart, Reload, PowerCut,
 ]

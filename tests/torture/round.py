@@ -58,6 +58,12 @@ class Round:
         chance = random.Random(f"{self._tally.seed}/fault/{number}")
         fault = kind_of_fault(self._stage, chance)
         kind = self._tally.kinds.setdefault(fault.name, Kind(fault.how))
+        if fault.pools:
+            self._stage.reset_pools(fault.pools)
+            for volume in self._model.present():
+                if volume.thin:
+                    volume.there = {False}
+        fault.prepare()
         plan = self._planner.plan(number, self._model)
         self._stage.start_client(number, plan, _PATIENCE_SECONDS)
         spans = self._inject(number, fault, chance)
@@ -91,8 +97,9 @@ class Round:
         """The times at which each fault began and was healed."""
         spans = []
         for _ in range(fault.times):
-            self._stage.await_entries(number, _BUSY_ENTRIES, _BUSY_SECONDS)
-            time.sleep(chance.uniform(*_GAP_SECONDS))
+            if spans or not fault.pools:
+                self._stage.await_entries(number, _BUSY_ENTRIES, _BUSY_SECONDS)
+                time.sleep(chance.uniform(*_GAP_SECONDS))
             begin = self._stage.now()
             try:
                 fault.inject()

@@ -58,6 +58,10 @@ def least_tried(faults: tuple[type[Fault], ...], tally: Tally, order: random.Ran
     def share(fault: type[Fault]) -> float:
         kind = tally.kinds.get(fault.name)
         return kind.injected / fault.wanted if kind else 0.0
+    # Every run begins with the kinds that need pools without volumes.
+    for fault in faults:
+        if fault.pools and fault.name not in tally.kinds:
+            return fault
     least = min(map(share, faults))
     return order.choice([fault for fault in faults if share(fault) == least])
 

@@ -78,17 +78,33 @@ class Stage:
         self.shell(_PREPARE)
         for group in GROUPS:
             pvs = " ".join(f"/dev/mapper/{pv}" for pv, (owner, _) in PVS.items() if owner == group)
-            # The pool is on the first PV only, so that faults of the other PVs do not affect it. A
-            # small metadata area, which can be filled in seconds, has space for a hundred volumes.
+            # A small metadata area, which can be filled in seconds, has space for a hundred volumes.
             self.shell(f"pvcreate -q --metadatasize 128k --dataalignment 128k {pvs} && "
-                       f"vgcreate -q {group} {pvs} && lvcreate -q -y --type thin-pool "
-                       f"-L {POOL_BYTES}b -n {POOL} {group} {pvs.split()[0]}")
+                       f"vgcreate -q {group} {pvs}")
+            self._create_pool(group)
         self.write_config(CONFIG)
         self.shell("systemctl -q enable lvmd.socket lvmd.service && "
                    "systemctl start lvmd.socket lvmd.service && sync")
         said = self.await_health(_BOOT_SECONDS)
         if said:
             raise RuntimeError(f"lvmd does not serve before the first round: {said}")
+
+    def _create_pool(self, group: str) -> None:
+        # The pool is on the first PV only, so that faults of the other PVs do not affect it.
+        first = next(pv for pv, (owner, _) in PVS.items() if owner == group)
+        self.shell(f"lvcreate -q -y --type thin-pool -L {POOL_BYTES}b -n {POOL} {group} "
+                   f"/dev/mapper/{first}")
+
+    def reset_pools(self, state: str) -> None:
+        """Removes all thin volumes. `state` is as `Fault.pools`."""
+        for group in GROUPS:
+            if state == "empty":
+                self.shell(f"lvremove -q -f {group}/{POOL}")
+                self._create_pool(group)
+            else:
+                self.shell(f"lvremove -q -f --select pool_lv={POOL} {group} && "
+                           f"lvchange -q -an {group}/{POOL}")
+        self.await_health(_BOOT_SECONDS)
 
     def shell(self, command: str, timeout: float = _SLOW_SECONDS) -> str:
         """Runs the command and returns its output. Raises CommandFailed if it fails."""

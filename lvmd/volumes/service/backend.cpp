@@ -40,7 +40,12 @@ Backend::Backend(model::ClassCatalog catalog, const std::vector<std::string>& vo
                .worker_step = [this](std::string_view name) -> std::optional<Step> {
                  const auto found = worker(name);
                  return found == nullptr ? std::nullopt : found->step();
-               }}),
+               },
+               .worker_warnings =
+                   [this](std::string_view name) {
+                     const auto found = worker(name);
+                     return found == nullptr ? std::vector<std::string>{} : found->warnings();
+                   }}),
       catalog_(std::make_shared<const model::ClassCatalog>(std::move(catalog))) {
   read_model_.on_change([this] { changed(); });
   make_clients(volume_groups);
@@ -174,6 +179,12 @@ std::shared_ptr<WorkerClient> Backend::worker(std::string_view volume_group) con
   return found == workers_.end() ? nullptr : found->second;
 }
 
+std::vector<std::shared_ptr<WorkerClient>> Backend::current_workers() const {
+  const std::lock_guard lock{configuration_mutex_};
+  const auto clients = std::views::values(workers_);
+  return {clients.begin(), clients.end()};
+}
+
 bool Backend::is_attached(std::string_view volume_group) const {
   const auto found = worker(volume_group);
   return found != nullptr && found->is_attached();
@@ -259,20 +270,21 @@ std::optional<MonotonicTime> Backend::next_stuck_at(MonotonicTime now) const {
 
 void Backend::watch_steps(const std::stop_token& stop) {
   std::uint64_t seen = 0;
+  std::optional<MonotonicTime> at;
   std::unique_lock lock{steps_mutex_};
   while (!stop.stop_requested()) {
     lock.unlock();
     const auto now = monotonic_now();
-    const auto at = next_stuck_at(now);
+    // Whatever ended the last wait, a step may have become stuck meanwhile.
+    if (at && *at <= now) changed();
+    for (const auto& worker : current_workers()) worker->fail_calls_if_disk_hangs();
+    at = next_stuck_at(now);
     lock.lock();
     const auto has_changed = [&] { return steps_begun_ != seen; };
-    if (!at) {
+    if (at)
+      steps_.wait_for(lock, stop, *at - now, has_changed);
+    else
       steps_.wait(lock, stop, has_changed);
-    } else if (!steps_.wait_for(lock, stop, *at - now, has_changed) && !stop.stop_requested()) {
-      lock.unlock();
-      changed();
-      lock.lock();
-    }
     seen = steps_begun_;
   }
 }
@@ -293,13 +305,8 @@ void Backend::end_streams(const Error& reason) {
 }
 
 void Backend::end_changes(const Error& reason) {
-  // Called without the lock, because callbacks of the changes may look up a worker.
-  std::vector<std::shared_ptr<WorkerClient>> ending = retired_;
-  {
-    const std::lock_guard lock{configuration_mutex_};
-    for (const auto& [name, worker] : workers_) ending.push_back(worker);
-  }
-  for (const auto& worker : ending) worker->end(reason);
+  for (const auto& worker : retired_) worker->end(reason);
+  for (const auto& worker : current_workers()) worker->end(reason);
 }
 
 }  // namespace lvmd::volumes

@@ -79,6 +79,8 @@ class Backend {
  private:
   void changed();
   [[nodiscard]] bool is_complete() const;
+  // A copy, for use without the lock: callbacks of changes may look up a worker.
+  [[nodiscard]] std::vector<std::shared_ptr<WorkerClient>> current_workers() const;
   [[nodiscard]] bool is_attached(std::string_view volume_group) const;
   [[nodiscard]] std::shared_ptr<ObserverClient> observer(std::string_view volume_group) const;
   [[nodiscard]] std::optional<Step> observer_step(std::string_view volume_group) const;

@@ -183,6 +183,12 @@ std::string HealthBoard::warnings_of(const Service& service) const {
   if (!warning.empty())
     warning = fmt::format("volume group {} has {}", service.volume_group, warning);
   for (const GroupWarning& known : service.warnings) append(warning, known.text);
+  // The text travels in gRPC's metadata, which is small. The log has all of them.
+  if (const auto failures = processes_.worker_warnings(service.volume_group); !failures.empty()) {
+    append(warning, failures.front());
+    if (failures.size() > 1)
+      append(warning, fmt::format("the log names {} more such volumes", failures.size() - 1));
+  }
   append(warning, age_of(service.volume_group));
   if (const auto step = processes_.worker_step(service.volume_group);
       step && !step->limit && monotonic_now() - step->since > kStuckAfter)

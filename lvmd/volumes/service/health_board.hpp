@@ -34,6 +34,8 @@ class HealthBoard final : public server::HealthSource {
     // The step that the group's observer or worker has announced; absent: none.
     std::function<std::optional<Step>(std::string_view)> observer_step;
     std::function<std::optional<Step>(std::string_view)> worker_step;
+    // What the group's worker cannot recover.
+    std::function<std::vector<std::string>(std::string_view)> worker_warnings;
   };
 
   HealthBoard(const ReadModel& read_model, Processes processes);

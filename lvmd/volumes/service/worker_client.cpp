@@ -1,6 +1,7 @@
 #include "lvmd/volumes/service/worker_client.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "lvmd/base/failpoint.hpp"
@@ -44,6 +45,7 @@ void WorkerClient::attach(ipc::Channel channel) {
     const std::lock_guard lock{mutex_};
     channel_ = std::move(channel);
     states_ = {};
+    warnings_.clear();
     attached_ = true;
   }
   reader_ = std::thread{[this] { read_events(); }};
@@ -76,7 +78,49 @@ void WorkerClient::end(const Error& why) {
   detach();
 }
 
-Status WorkerClient::check_ready(const std::optional<Step>& observer) const {
+std::vector<std::string> WorkerClient::warnings() const {
+  const std::lock_guard lock{mutex_};
+  return warnings_;
+}
+
+Failure WorkerClient::stuck(const std::string& what, MonotonicTime since) const {
+  const auto seconds =
+      std::chrono::duration_cast<std::chrono::seconds>(monotonic_now() - since).count();
+  return fail(Code::kUnavailable,
+              "volume group {} accepts no changes now: \"{}\" has been running for {} s",
+              volume_group_, what, seconds)
+      .because(reason::kCommandStuck)
+      .with(key::kVg, volume_group_)
+      .with(key::kCommand, what)
+      .with(key::kSeconds, seconds);
+}
+
+Status WorkerClient::check_disks(const std::optional<Step>& observer) const {
+  const auto now = monotonic_now();
+  if (observer && observer->is_stuck(now)) return stuck(observer->what, observer->since);
+  // An observer that finds the disk hanging during its query of LVM reports the group as
+  // unavailable instead.
+  if (!queue_.empty() && now - queue_.front().sent > kStuckAfter)
+    return read_model_.check_available(volume_group_);
+  return {};
+}
+
+void WorkerClient::fail_calls_if_disk_hangs() {
+  const std::optional<Step> observer = callbacks_.observer();
+  std::unique_lock lock{mutex_};
+  Status responds = check_disks(observer);
+  if (responds || queue_.empty()) return;
+  std::vector<Callback> waiters;
+  for (Change& change : queue_)
+    std::ranges::move(std::exchange(change.waiters, {}), std::back_inserter(waiters));
+  queue_.resize(1);
+  responds.error().message +=
+      fmt::format("; {} may still take effect: repeat the call later", queue_.front().what);
+  lock.unlock();
+  for (const Callback& done : waiters) done(std::unexpected(responds.error()));
+}
+
+Status WorkerClient::check_ready() const {
   if (ended_) return std::unexpected(*ended_);
   if (!attached_)
     return fail(Code::kUnavailable,
@@ -87,19 +131,6 @@ Status WorkerClient::check_ready(const std::optional<Step>& observer) const {
   if (const auto available = read_model_.check_available(volume_group_); !available)
     return available;
   const auto now = monotonic_now();
-  const auto seconds_since = [now](MonotonicTime since) {
-    return std::chrono::duration_cast<std::chrono::seconds>(now - since).count();
-  };
-  const auto stuck = [&](const std::string& what, MonotonicTime since) {
-    return fail(Code::kUnavailable,
-                "volume group {} accepts no changes now: \"{}\" has been running for {} s",
-                volume_group_, what, seconds_since(since))
-        .because(reason::kCommandStuck)
-        .with(key::kVg, volume_group_)
-        .with(key::kCommand, what)
-        .with(key::kSeconds, seconds_since(since));
-  };
-  if (observer && observer->is_stuck(now)) return stuck(observer->what, observer->since);
   if (const auto step = step_.current(); step && now - step->since > kStuckAfter)
     return stuck(step->what, step->since);
   // A worker announces no step while it reads the group before or after its commands.
@@ -122,11 +153,14 @@ void WorkerClient::submit(internal::WorkerRequest request, std::string what, Cal
   const std::optional<Step> observer = callbacks_.observer();
   callbacks_.change_begun();
   std::unique_lock lock{mutex_};
-  if (const auto same = std::ranges::find(queue_, key, &Change::key); same != queue_.end()) {
+  Status ready = check_disks(observer);
+  if (const auto same = std::ranges::find(queue_, key, &Change::key);
+      ready && same != queue_.end()) {
     same->waiters.push_back(std::move(done));
     return;
   }
-  if (const auto ready = check_ready(observer); !ready) {
+  if (ready) ready = check_ready();
+  if (!ready) {
     lock.unlock();
     done(std::unexpected(ready.error()));
     return;
@@ -179,6 +213,11 @@ void WorkerClient::handle(const internal::WorkerEvent& event) {
       return take_state(event.state());
     case internal::WorkerEvent::kHidden:
       return apply_hidden(event.hidden());
+    case internal::WorkerEvent::kWarnings: {
+      const std::lock_guard lock{mutex_};
+      warnings_.assign(event.warnings().messages().begin(), event.warnings().messages().end());
+      return;
+    }
     case internal::WorkerEvent::kBusy:
       step_.begin(event.busy());
       return callbacks_.step_begun();

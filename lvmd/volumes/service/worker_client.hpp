@@ -31,7 +31,7 @@ inline constexpr std::size_t kMaxQueuedChanges = 1024;
 using ChangeOutcome = Result<std::optional<model::LogicalVolume>>;
 
 // Thread-safe, except that attach() and the destructor belong to one thread. Callbacks run on the
-// thread that reads the worker's channel, or on the caller's when submit() refuses; never with a
+// thread that reads the worker's channel, or on the caller's when a method fails them; never with a
 // lock held.
 class WorkerClient {
  public:
@@ -68,6 +68,13 @@ class WorkerClient {
   // The step that the worker has announced; absent: none.
   [[nodiscard]] std::optional<Step> step() const { return step_.current(); }
 
+  // What the worker cannot recover [P-INTENT-2].
+  [[nodiscard]] std::vector<std::string> warnings() const;
+
+  // If a disk of the group hangs, fails the calls that wait with Unavailable [P-STATE-8]. The
+  // change that the worker has received runs on; the others are dropped.
+  void fail_calls_if_disk_hangs();
+
   // Makes the worker finish interrupted changes, because the group has become usable. A worker with
   // a queued change does so without this call.
   void recover();
@@ -100,7 +107,9 @@ class WorkerClient {
   void send_first();
   // The error for a change that was not finished when the worker's channel ended.
   [[nodiscard]] Error not_done(const Change& change, const std::string& why) const;
-  [[nodiscard]] Status check_ready(const std::optional<Step>& observer) const;
+  [[nodiscard]] Status check_ready() const;
+  [[nodiscard]] Status check_disks(const std::optional<Step>& observer) const;
+  [[nodiscard]] Failure stuck(const std::string& what, MonotonicTime since) const;
 
   const std::string volume_group_;
   ReadModel& read_model_;
@@ -117,6 +126,7 @@ class WorkerClient {
   // between two changes, so that a send never blocks.
   std::deque<Change> queue_;
   std::uint64_t last_id_ = 0;
+  std::vector<std::string> warnings_;
   CurrentStep step_;
   std::thread reader_;
 };

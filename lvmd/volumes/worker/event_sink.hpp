@@ -22,6 +22,8 @@ class WorkerEventSink {
   virtual void step_ended() = 0;
   // From the return of this call, exactly these volumes are hidden from clients.
   virtual void hidden_changed(const std::vector<std::string>& volumes) = 0;
+  // These messages replace the worker's earlier warnings in the health of the group.
+  virtual void warnings_changed(const std::vector<std::string>& warnings) = 0;
 };
 
 }  // namespace lvmd::volumes::worker

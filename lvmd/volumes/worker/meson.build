@@ -9,6 +9,7 @@ worker = static_library(
   'identity.cpp',
   'intent.cpp',
   'intent_log.cpp',
+  'kernel_state.cpp',
   'lvm_executor.cpp',
   'new_volume.cpp',
   'plan.cpp',

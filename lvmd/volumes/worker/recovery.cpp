@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
+#include <thread>
+#include <utility>
+#include <vector>
 
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/reason.hpp"
@@ -12,6 +16,7 @@
 #include "lvmd/lvm/vg_lock.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
 #include "lvmd/volumes/worker/device_checks.hpp"
+#include "lvmd/volumes/worker/kernel_state.hpp"
 #include "lvmd/volumes/worker/new_volume.hpp"
 #include "lvmd/volumes/worker/removal.hpp"
 #include "lvmd/volumes/worker/udev_sync.hpp"
@@ -20,22 +25,47 @@
 namespace lvmd::volumes::worker {
 namespace {
 
-// Above the largest number of steps that an intent needs.
+// Above the number of steps that an intent normally needs. The next attempt continues.
 constexpr int kMostSteps = 6;
+// The kernel reads or writes a pool's metadata when its device is resumed or removed.
+constexpr std::chrono::seconds kDeviceLimit{10};
+constexpr std::chrono::seconds kLockWait{5};
+constexpr std::chrono::milliseconds kLockInterval{100};
+constexpr std::chrono::seconds kFirstRetry{2};
+constexpr std::chrono::seconds kLongestRetry{60};
 
 enum class Progress { kSettled, kContinue };
-
-// True if the kernel's table is older than the metadata, or the device is suspended.
-bool is_stale(const model::LogicalVolume& lv) {
-  if (!lv.is_active()) return false;
-  if (lv.device->suspended) return true;
-  const auto size = device_size(*lv.device);
-  return size && *size != lv.size;
-}
 
 Result<Progress> run(LvmExecutor& executor, const lvm::LvmCommand& command) {
   if (auto done = executor.run(command); !done) return std::unexpected(done.error());
   return Progress::kContinue;
+}
+
+Result<Progress> settled_if(const Status& status) {
+  if (!status) return std::unexpected(status.error());
+  return Progress::kSettled;
+}
+
+// Loads the size of the metadata into the kernel, but never shrinks a device, which would cut off
+// data.
+Result<Progress> load_size(const model::LogicalVolume& lv, LvmExecutor& executor) {
+  if (!lv.is_active()) return Progress::kSettled;
+  const bool is_smaller = device_size(*lv.device).value_or(lv.size) < lv.size;
+  if (is_smaller || lv.device->suspended)
+    if (auto done = executor.run(refresh_command(executor.path(lv.name))); !done)
+      return std::unexpected(done.error());
+  return settled_if(check_device_size(lv));
+}
+
+// While LVM wipes a new mirror log or other new part, the part is a volume of its own. lvm(8)
+// reserves these names, so nobody else can have created such a volume.
+const model::LogicalVolume* find_unattached_part(const model::VolumeGroup& group,
+                                                 const model::LogicalVolume& lv) {
+  for (const model::LogicalVolume& other : group.logical_volumes)
+    for (const char* const suffix : {"_mlog", "_rimage_", "_rmeta_"})
+      if (other.is_visible() && other.part_of.empty() && other.name.starts_with(lv.name + suffix))
+        return &other;
+  return nullptr;
 }
 
 Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVolume& lv,
@@ -60,11 +90,22 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
   return removed;
 }
 
+// Removes a new volume that no client has received.
+Result<Progress> discard(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                         const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
+  const model::LogicalVolume* const part = find_unattached_part(group, lv);
+  return remove(group, part != nullptr ? *part : lv, intent, reader, executor);
+}
+
 // Removes the volume if it cannot be completed; no client has received it (P-INTENT-6). LVM commits
 // a new thin volume before it sends the pool the message that creates it. If that message was not
 // sent, LVM cannot activate the volume, and only lvremove or the next lvcreate sends the message.
 Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalVolume& lv,
                           const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
+  // LVM builds RAID volumes and mirrors in several commits, and the metadata does not show whether
+  // the last one was made.
+  if (lv.segment_type.starts_with("raid") || lv.segment_type == "mirror")
+    return discard(group, lv, intent, reader, executor);
   if (const auto next = next_step(group, lv, intent)) {
     auto done = run(executor, *next);
     if (done || done.error().reason != reason::kLvmFailed) return done;
@@ -74,8 +115,8 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
                  {{log::kVg, group.name}, {log::kLv, lv.name}});
     return remove(group, lv, intent, reader, executor);
   }
-  if (auto ready = make_ready(lv, intent, executor); !ready) return std::unexpected(ready.error());
-  return Progress::kSettled;
+  if (auto loaded = load_size(lv, executor); !loaded) return loaded;
+  return settled_if(make_ready(lv, intent, executor));
 }
 
 Result<Progress> step(const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
@@ -84,8 +125,14 @@ Result<Progress> step(const Intent& intent, GroupReader& reader, LvmExecutor& ex
   const model::VolumeGroup& group = *state.group;
   if (group.id != intent.vg_id) return Progress::kSettled;
   const model::LogicalVolume* const lv = group.find(intent.volume);
-  if (lv == nullptr || !intent.is_about(*lv)) return Progress::kSettled;
-  if (!intent.is_recent(group))
+  if (lv == nullptr || !intent.is_about(*lv)) {
+    if (intent.kind != Intent::Kind::kRemove && intent.kind != Intent::Kind::kUndo)
+      return Progress::kSettled;
+    const auto removing = executor.announce("dmsetup remove", intent.volume, kDeviceLimit);
+    return settled_if(remove_stale_devices(group, intent.volume, intent.lv_id));
+  }
+  // Loading the size destroys nothing, however old the record is.
+  if (intent.kind != Intent::Kind::kResize && !intent.is_recent(group))
     return fail(Code::kFailedPrecondition,
                 "{} started at change {} of the group, which is now at change {}: too long ago to "
                 "be finished automatically",
@@ -95,17 +142,16 @@ Result<Progress> step(const Intent& intent, GroupReader& reader, LvmExecutor& ex
     case Intent::Kind::kSnapshot:
       return complete(group, *lv, intent, reader, executor);
     case Intent::Kind::kResize:
-      return is_stale(*lv) ? run(executor, refresh_command(executor.path(lv->name)))
-                           : Progress::kSettled;
+      return load_size(*lv, executor);
     case Intent::Kind::kRemove:
-    case Intent::Kind::kUndo:
       return remove(group, *lv, intent, reader, executor);
+    case Intent::Kind::kUndo:
+      return discard(group, *lv, intent, reader, executor);
   }
   return fail(Code::kInternal, "unknown kind of intent");
 }
 
-}  // namespace
-
+// False if another process holds LVM's lock: that process may have suspended the devices.
 bool resume_interrupted(const std::string& volume_group, const std::vector<Intent>& intents,
                         const std::set<std::string, std::less<>>& pools) {
   std::map<std::string, std::set<std::string, std::less<>>> volumes_by_group_id;
@@ -145,6 +191,145 @@ Status settle(const Intent& intent, GroupReader& group, LvmExecutor& executor) {
   }
   return fail(Code::kInternal, "{} of {} is not finished after {} steps", to_string(intent.kind),
               executor.path(intent.volume), kMostSteps);
+}
+
+}  // namespace
+
+std::set<std::string, std::less<>> Recovery::pools() const {
+  std::set<std::string, std::less<>> names;
+  for (const model::DeviceClass& device_class : catalog_.device_classes)
+    if (device_class.volume_group == executor_.volume_group() && device_class.is_thin())
+      names.insert(device_class.thin_pool->name);
+  return names;
+}
+
+void Recovery::resume(std::chrono::milliseconds lock_wait) {
+  std::vector<Intent> intents;
+  for (const auto& [volume, record] : intents_.open_intents())
+    if (record) intents.push_back(*record);
+  resumed_ = intents.empty();
+  if (resumed_) return;
+  const Announcement resuming{events_, "dmsetup resume " + executor_.volume_group(), kDeviceLimit};
+  const auto deadline = std::chrono::steady_clock::now() + lock_wait;
+  while (!resume_interrupted(executor_.volume_group(), intents, pools())) {
+    if (std::chrono::steady_clock::now() >= deadline) return;
+    std::this_thread::sleep_for(kLockInterval);
+  }
+  resumed_ = true;
+}
+
+void Recovery::undo_partial_activations(const model::VolumeGroup& group) {
+  auto names = pools();
+  for (const auto& [volume, record] : intents_.open_intents())
+    if (record) names.insert(volume);
+  // An activation after a boot has no intent.
+  for (const model::LogicalVolume& part : group.logical_volumes)
+    if (const auto* const lv = group.find(part.part_of);
+        lv != nullptr && lv->part_of.empty() && model::ownership_of(lv->tags))
+      names.insert(lv->name);
+  for (const std::string& name : names) {
+    const model::LogicalVolume* const lv = group.find(name);
+    if (lv == nullptr || lv->is_active()) continue;
+    const bool is_new = std::ranges::count(intents_.hidden(), name) != 0;
+    const auto removing = executor_.announce("dmsetup remove", name, kDeviceLimit);
+    if (const Status undone = undo_partial_activation(group, *lv, is_new); !undone)
+      failures_[name] =
+          fmt::format("cannot undo the incomplete activation of {}: {}. lvmd keeps trying",
+                      executor_.path(name), undone.error().message);
+  }
+}
+
+void Recovery::finish_intents() {
+  // A copy, because the loop removes items.
+  for (const auto& [volume, record] : std::map{intents_.open_intents()}) {
+    if (failures_.contains(volume)) continue;
+    const std::string file = intents_.path_of(volume).string();
+    if (!record) {
+      failures_[volume] = fmt::format(
+          "lvmd does not act on the record {}, and {} is unavailable: "
+          "{}. To use the volume as it is, delete the record",
+          file, executor_.path(volume), record.error().message);
+      continue;
+    }
+    Status done = settle(*record, group_, executor_);
+    if (done) done = intents_.end(volume);
+    if (done)
+      log::notice(fmt::format("recovered the incomplete {} of {}", to_string(record->kind),
+                              executor_.path(volume)),
+                  {{log::kVg, executor_.volume_group()}, {log::kLv, volume}});
+    else
+      failures_[volume] = fmt::format(
+          "cannot recover the incomplete {} of {}: {}. lvmd keeps trying; the record is {}",
+          to_string(record->kind), executor_.path(volume), done.error().message, file);
+  }
+}
+
+void Recovery::add_warnings(const model::VolumeGroup& group, Failures& warnings) {
+  std::erase_if(not_activated_, [&group](const auto& entry) {
+    const model::LogicalVolume* const lv = group.find(entry.first);
+    return lv == nullptr || lv->is_active();
+  });
+  warnings.insert(not_activated_.begin(), not_activated_.end());
+  for (const std::string& name : pools())
+    if (const auto* const pool = group.find(name); pool != nullptr && pool->has_pending_message)
+      warnings.emplace(
+          name, fmt::format("the kernel has not applied the last change of thin pool {}. LVM sends "
+                            "it again with the next creation or removal; if that fails, look for a "
+                            "device of a removed volume with `dmsetup table --target thin`",
+                            executor_.path(name)));
+}
+
+void Recovery::run() {
+  if (!resumed_) resume(kLockWait);
+  failures_.clear();
+  model::VgState state = group_.read();
+  examined_ = state.group.has_value();
+  if (examined_) undo_partial_activations(*state.group);
+  if (!intents_.empty()) {
+    finish_intents();
+    state = group_.read();
+  }
+  Failures warnings = failures_;
+  if (state.group) add_warnings(*state.group, warnings);
+
+  // Changes also call run(). Only an attempt that was due makes the delay longer.
+  if (const auto now = std::chrono::steady_clock::now(); warnings.empty()) {
+    due_.reset();
+    retry_delay_ = {};
+  } else if (!due_ || *due_ <= now) {
+    retry_delay_ = std::clamp(2 * retry_delay_, kFirstRetry, kLongestRetry);
+    due_ = now + retry_delay_;
+  }
+  report(std::move(warnings));
+}
+
+void Recovery::report(Failures warnings) {
+  if (warnings == reported_) return;
+  std::vector<std::string> messages;
+  for (const auto& [volume, message] : warnings) {
+    messages.push_back(message);
+    if (reported_[volume] != message)
+      log::warning(message, {{log::kVg, executor_.volume_group()}, {log::kLv, volume}});
+  }
+  reported_ = std::move(warnings);
+  events_.warnings_changed(messages);
+}
+
+void Recovery::activation_failed(const std::string& volume, const Error& why) {
+  not_activated_[volume] =
+      fmt::format("cannot activate {0}: {1}. Remove the cause and run `lvchange -ay {0}`",
+                  executor_.path(volume), why.message);
+  if (!due_) due_ = std::chrono::steady_clock::now();
+}
+
+std::optional<std::chrono::milliseconds> Recovery::due() const {
+  if (!due_) return std::nullopt;
+  return std::max(std::chrono::milliseconds{0}, std::chrono::ceil<std::chrono::milliseconds>(
+                                                    *due_ - std::chrono::steady_clock::now()));
+}
+
+void Recovery::wake() {
+  if (!is_done()) due_ = std::chrono::steady_clock::now();
 }
 
 }  // namespace lvmd::volumes::worker

@@ -36,8 +36,9 @@ const model::LogicalVolume* owner_of(const model::VolumeGroup& group,
   const model::LogicalVolume* at = &lv;
   // The limit ends the loop if the metadata has a cycle.
   for (std::size_t i = 0; at != nullptr && i <= group.logical_volumes.size(); ++i) {
-    if (at->is_visible()) return at;
-    at = at->part_of.empty() ? nullptr : group.find(at->part_of);
+    // The parts of a new RAID volume are visible until LVM has wiped them.
+    if (at->part_of.empty()) return at->is_visible() ? at : nullptr;
+    at = group.find(at->part_of);
   }
   return nullptr;
 }

@@ -8,8 +8,10 @@
 #include <utility>
 
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/reason.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
+#include "lvmd/volumes/worker/kernel_state.hpp"
 #include "lvmd/volumes/worker/volume_node.hpp"
 
 namespace lvmd::volumes::worker {
@@ -23,10 +25,9 @@ constexpr auto kLinkWait = 10s;
 // The largest number of volumes in one log line.
 constexpr std::size_t kMostNames = 20;
 
-bool has_other_size_in_kernel(const model::LogicalVolume& lv) {
-  if (!lv.device) return false;
-  const auto size = device_size(*lv.device);
-  return size && *size != lv.size;
+bool is_size_different(const model::LogicalVolume& lv) {
+  const Status equal = check_device_size(lv);
+  return !equal && equal.error().reason == reason::kKernelDiffers;
 }
 
 bool has_lvmd_tags(const model::LogicalVolume& lv) {
@@ -68,7 +69,7 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
   if (ownership->access_type == "ro" && lv.writable)
     findings.push_back(
         {.what = "is writable although it was created read-only", .advice = "lvchange -pr"});
-  if (lv.is_active() && !lv.device->suspended && has_other_size_in_kernel(lv))
+  if (lv.is_active() && !lv.device->suspended && is_size_different(lv))
     findings.push_back({.what = "has different sizes in the kernel and in LVM's metadata",
                         .advice = "lvchange --refresh"});
   if (lv.size < ownership->size)
@@ -77,10 +78,16 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
   return findings;
 }
 
-Repair::Repair(std::string volume_group, BootMark activated, LvmExecutor& executor)
+Repair::Repair(std::string volume_group, BootMark activated, LvmExecutor& executor,
+               Recovery& recovery)
     : volume_group_(std::move(volume_group)),
       activated_(std::move(activated)),
-      executor_(executor) {}
+      executor_(executor),
+      recovery_(recovery) {}
+
+bool Repair::is_skipped(const model::LogicalVolume& lv) const {
+  return recovery_.failures().contains(lv.name) || recovery_.failures().contains(lv.pool);
+}
 
 std::optional<std::chrono::milliseconds> Repair::due() const {
   if (asleep_ || stage_ == Stage::kDone) return std::nullopt;
@@ -88,7 +95,23 @@ std::optional<std::chrono::milliseconds> Repair::due() const {
   return std::max(0ms, std::chrono::ceil<std::chrono::milliseconds>(links_due_ - Clock::now()));
 }
 
-bool Repair::step(GroupReader& reader, const Names& skipped) {
+void Repair::resume_postponed(const model::VolumeGroup& group) {
+  std::erase_if(postponed_, [&](const std::string& id) {
+    const auto lv = std::ranges::find(group.logical_volumes, id, &model::LogicalVolume::id);
+    if (lv == group.logical_volumes.end()) return true;
+    if (is_skipped(*lv)) return false;
+    waiting_.push_back(id);
+    return true;
+  });
+}
+
+void Repair::wake() {
+  asleep_ = false;
+  woken_ = !postponed_.empty();
+  if (woken_) stage_ = Stage::kRepair;
+}
+
+bool Repair::step(GroupReader& reader) {
   const model::VgState state = reader.read();
   if (!state.group) {
     asleep_ = true;
@@ -96,9 +119,10 @@ bool Repair::step(GroupReader& reader, const Names& skipped) {
   }
   switch (stage_) {
     case Stage::kInspect:
-      inspect_all(*state.group, skipped);
+      inspect_all(*state.group);
       return false;
     case Stage::kRepair:
+      if (std::exchange(woken_, false)) resume_postponed(*state.group);
       return repair_one(*state.group);
     case Stage::kLinks:
       repair_links(*state.group);
@@ -109,12 +133,15 @@ bool Repair::step(GroupReader& reader, const Names& skipped) {
   return false;
 }
 
-void Repair::inspect_all(const model::VolumeGroup& group, const Names& skipped) {
+void Repair::inspect_all(const model::VolumeGroup& group) {
   activate_ = !activated_.is_set(group.id);
   // Volumes by finding and advice.
   std::map<std::pair<std::string, std::string>, std::vector<std::string>> to_report;
   for (const model::LogicalVolume& lv : group.logical_volumes) {
-    if (skipped.contains(lv.name)) continue;
+    if (is_skipped(lv)) {
+      if (activate_ && !lv.is_active()) postponed_.push_back(lv.id);
+      continue;
+    }
     for (const Finding& finding : inspect(lv, executor_.path(lv.name), activate_)) {
       if (!finding.repair)
         to_report[{finding.what, finding.advice}].push_back(lv.name);
@@ -134,7 +161,7 @@ void Repair::inspect_all(const model::VolumeGroup& group, const Names& skipped) 
 
 bool Repair::repair_one(const model::VolumeGroup& group) {
   if (waiting_.empty()) {
-    if (activate_)
+    if (activate_ && postponed_.empty())
       if (auto set = activated_.set(group.id); !set)
         log::warning(fmt::format("{}: the next worker activates the volumes of {} again",
                                  set.error().message, volume_group_),
@@ -151,6 +178,13 @@ bool Repair::repair_one(const model::VolumeGroup& group) {
     if (!finding.repair) continue;
     const auto repaired = executor_.run(*finding.repair);
     changed_ = true;
+    if (!repaired && !lv->is_active()) {
+      recovery_.activation_failed(lv->name, repaired.error());
+      // Only a held lock is retried more than once: a pool that fails its check needs a person.
+      if (retried_.insert(id).second || repaired.error().code == Code::kAborted)
+        postponed_.push_back(id);
+      break;
+    }
     log::write(repaired ? log::Priority::kNotice : log::Priority::kWarning,
                fmt::format("{} {}: {}", executor_.path(lv->name), finding.what,
                            repaired ? "repaired" : repaired.error().message),

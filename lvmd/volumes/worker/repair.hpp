@@ -14,6 +14,7 @@
 #include "lvmd/volumes/worker/boot_mark.hpp"
 #include "lvmd/volumes/worker/group_reader.hpp"
 #include "lvmd/volumes/worker/lvm_executor.hpp"
+#include "lvmd/volumes/worker/recovery.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -36,35 +37,42 @@ struct Finding {
 // One thread.
 class Repair {
  public:
-  using Names = std::set<std::string, std::less<>>;
-
   // `activated` records that the group's volumes have been activated since the boot.
-  Repair(std::string volume_group, BootMark activated, LvmExecutor& executor);
+  Repair(std::string volume_group, BootMark activated, LvmExecutor& executor, Recovery& recovery);
 
   // The time until step() has work; 0: now; absent: none before wake().
   [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
-  // Call when the group may be readable again.
-  void wake() { asleep_ = false; }
-  // Runs at most one LVM command. Ignores the volumes in `skipped`. True if the repair of volumes
-  // has finished and has run a command.
-  [[nodiscard]] bool step(GroupReader& reader, const Names& skipped);
+  // Call when the group may be readable again, or fewer volumes may have to be skipped.
+  void wake();
+  // Runs at most one LVM command. Skips volumes whose recovery, or that of their pool, has failed,
+  // and postpones their activation. True if the repair of volumes has finished and has run a
+  // command.
+  [[nodiscard]] bool step(GroupReader& reader);
 
  private:
   enum class Stage { kInspect, kRepair, kLinks, kDone };
 
-  void inspect_all(const model::VolumeGroup& group, const Names& skipped);
+  [[nodiscard]] bool is_skipped(const model::LogicalVolume& lv) const;
+  void inspect_all(const model::VolumeGroup& group);
+  void resume_postponed(const model::VolumeGroup& group);
   [[nodiscard]] bool repair_one(const model::VolumeGroup& group);
   void repair_links(const model::VolumeGroup& group);
 
   std::string volume_group_;
   BootMark activated_;
   LvmExecutor& executor_;
+  Recovery& recovery_;
   Stage stage_ = Stage::kInspect;
   bool asleep_ = false;
+  bool woken_ = false;
   bool activate_ = false;
   bool changed_ = false;
   // The IDs of the volumes to repair.
   std::deque<std::string> waiting_;
+  // The IDs of skipped volumes that still have to be activated.
+  std::vector<std::string> postponed_;
+  // The IDs of volumes whose activation has failed once.
+  std::set<std::string> retried_;
   // The time from which a missing link counts as lost.
   std::chrono::steady_clock::time_point links_due_;
 };

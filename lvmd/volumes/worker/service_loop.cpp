@@ -267,6 +267,12 @@ void ServiceLoop::step_ended() {
   static_cast<void>(channels_.control.send(idle));
 }
 
+void ServiceLoop::warnings_changed(const std::vector<std::string>& warnings) {
+  internal::WorkerEvent event;
+  event.mutable_warnings()->mutable_messages()->Assign(warnings.begin(), warnings.end());
+  static_cast<void>(channels_.server.send(event));
+}
+
 Status ServiceLoop::send_hidden(const std::vector<std::string>& volumes) {
   internal::WorkerEvent event;
   *event.mutable_hidden() = to_message(volumes);

@@ -67,6 +67,7 @@ class ServiceLoop final : private WorkerEventSink {
   void step_started(std::string_view what, std::optional<std::chrono::seconds> limit) override;
   void step_ended() override;
   void hidden_changed(const std::vector<std::string>& volumes) override;
+  void warnings_changed(const std::vector<std::string>& warnings) override;
 
   std::string volume_group_;
   Channels channels_;

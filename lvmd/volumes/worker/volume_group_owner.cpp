@@ -3,8 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
-#include <thread>
+#include <type_traits>
 #include <utility>
 
 #include "lvmd/base/failpoint.hpp"
@@ -14,8 +13,8 @@
 #include "lvmd/volumes/worker/announcement.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
 #include "lvmd/volumes/worker/device_checks.hpp"
+#include "lvmd/volumes/worker/kernel_state.hpp"
 #include "lvmd/volumes/worker/new_volume.hpp"
-#include "lvmd/volumes/worker/recovery.hpp"
 #include "lvmd/volumes/worker/removal.hpp"
 #include "lvmd/volumes/worker/volume_node.hpp"
 
@@ -23,12 +22,6 @@ namespace lvmd::volumes::worker {
 namespace {
 
 using std::chrono_literals::operator""ms;
-using std::chrono_literals::operator""s;
-
-// The kernel reads a pool's metadata when the pool is resumed.
-constexpr std::chrono::seconds kResumeLimit{10};
-constexpr std::chrono::milliseconds kLockWait = 5s;
-constexpr std::chrono::milliseconds kLockInterval = 100ms;
 
 ChangeOutcome failed(Error error, model::VgState state) {
   return {.volume = std::unexpected(std::move(error)), .state = std::move(state)};
@@ -47,6 +40,13 @@ std::string_view source_of(const Request& /*request*/) {
   return {};
 }
 
+// The thin pool of a class; empty if it has none.
+std::string_view pool_of(const model::ClassCatalog& catalog, std::string_view name) {
+  for (const model::DeviceClass& device_class : catalog.device_classes)
+    if (device_class.name == name && device_class.thin_pool) return device_class.thin_pool->name;
+  return {};
+}
+
 }  // namespace
 
 VolumeGroupOwner::VolumeGroupOwner(Setup setup, lvm::LvmRunner& lvm, WorkerEventSink& events)
@@ -58,51 +58,27 @@ VolumeGroupOwner::VolumeGroupOwner(Setup setup, lvm::LvmRunner& lvm, WorkerEvent
       udev_backlog_([this] { return drain_uevents(); }),
       executor_(volume_group_, lvm, events, group_, scans_, udev_backlog_),
       intents_(std::move(setup.intents)),
-      repair_(volume_group_, std::move(setup.activated), executor_) {}
-
-void VolumeGroupOwner::resume() { resumed_ = try_to_resume(0ms); }
-
-bool VolumeGroupOwner::try_to_resume(std::chrono::milliseconds lock_wait) {
-  std::vector<Intent> intents;
-  for (const auto& [volume, record] : intents_.open_intents())
-    if (record) intents.push_back(*record);
-  if (intents.empty()) return true;
-  const Announcement step{events_, fmt::format("dmsetup resume {}", volume_group_), kResumeLimit};
-  std::set<std::string, std::less<>> pools;
-  for (const model::DeviceClass& device_class : catalog_.device_classes)
-    if (device_class.volume_group == volume_group_ && device_class.is_thin())
-      pools.insert(device_class.thin_pool->name);
-  const auto deadline = std::chrono::steady_clock::now() + lock_wait;
-  while (!resume_interrupted(volume_group_, intents, pools)) {
-    if (std::chrono::steady_clock::now() >= deadline) return false;
-    std::this_thread::sleep_for(kLockInterval);
-  }
-  return true;
-}
+      recovery_(catalog_, intents_, group_, executor_, events),
+      repair_(volume_group_, std::move(setup.activated), executor_, recovery_) {}
 
 std::optional<std::chrono::milliseconds> VolumeGroupOwner::due() const {
-  if (settle_due_) return 0ms;
   std::optional<std::chrono::milliseconds> first;
-  for (const auto& due : {scans_.due(), repair_.due()})
+  for (const auto& due : {recovery_.due(), scans_.due(), repair_.due()})
     if (due && (!first || *due < *first)) first = due;
   return first;
 }
 
 bool VolumeGroupOwner::work() {
-  if (settle_due_) {
-    settle_open();
+  if (recovery_.due() == 0ms) {
+    recover();
     return true;
   }
   if (scans_.due() == 0ms) {
     scans_.work();
     return false;
   }
-  Repair::Names skipped;
-  for (const auto& [volume, record] : intents_.open_intents()) skipped.insert(volume);
-  return repair_.step(group_, skipped);
+  return repair_.step(group_);
 }
-
-void VolumeGroupOwner::finish() { scans_.finish(); }
 
 devmapper::BlockEvents VolumeGroupOwner::drain_uevents() {
   auto received = uevents_.drain();
@@ -113,39 +89,20 @@ devmapper::BlockEvents VolumeGroupOwner::drain_uevents() {
 }
 
 void VolumeGroupOwner::wake() {
-  settle_due_ = !intents_.empty();
+  recovery_.wake();
   repair_.wake();
 }
 
-void VolumeGroupOwner::settle_open() {
-  settle_due_ = false;
-  if (!resumed_) resumed_ = try_to_resume(kLockWait);
-  // A copy, because settling removes items.
-  for (const auto& [volume, record] : std::map{intents_.open_intents()}) {
-    const std::string file = intents_.path_of(volume).string();
-    if (!record) {
-      warn_once(volume, fmt::format("lvmd does not act on the record {}, and {} is unavailable: "
-                                    "{}. To use the volume as it is, delete the record",
-                                    file, executor_.path(volume), record.error().message));
-      continue;
-    }
-    const Status settled = settle(*record, group_, executor_);
-    if (settled && end(*record))
-      log::notice(fmt::format("recovered the interrupted {} of {}", to_string(record->kind),
-                              executor_.path(volume)),
-                  {{log::kVg, volume_group_}, {log::kLv, volume}});
-    else if (!settled)
-      warn_once(volume,
-                fmt::format("cannot recover the interrupted {} of {} now: {}. lvmd tries again "
-                            "with the next change; the record is {}",
-                            to_string(record->kind), executor_.path(volume),
-                            settled.error().message, file));
-  }
+void VolumeGroupOwner::recover() {
+  recovery_.run();
+  repair_.wake();
 }
 
-void VolumeGroupOwner::warn_once(const std::string& volume, const std::string& message) {
-  if (std::exchange(warned_[volume], message) == message) return;
-  log::warning(message, {{log::kVg, volume_group_}, {log::kLv, volume}});
+Status VolumeGroupOwner::check_recovered(std::string_view volume) const {
+  const auto failure = recovery_.failures().find(volume);
+  if (failure == recovery_.failures().end()) return {};
+  return fail(Code::kUnavailable, "logical volume {} has an incomplete change: {}", volume,
+              failure->second);
 }
 
 ChangeOutcome VolumeGroupOwner::create(const CreateRequest& request) {
@@ -171,24 +128,32 @@ ChangeOutcome VolumeGroupOwner::change_tags(const TagsRequest& request) {
 template <typename Request>
 ChangeOutcome VolumeGroupOwner::change(Planner<Request> planner, const Request& request) {
   limit_backlog(request.name, executor_);
-  if (!intents_.empty()) settle_open();
+  if (!recovery_.is_done()) recover();
   model::VgState state = group_.read();
   if (!state.group) {
     Error why = state.group.error();
     return failed(std::move(why), std::move(state));
   }
-  for (const auto& [volume, record] : intents_.open_intents())
-    if (volume == request.name || volume == source_of(request))
-      return failed(
-          make_error(Code::kUnavailable, "logical volume {} has an incomplete change: {}", volume,
-                     record ? "lvmd is recovering it; the log of lvmd states why it is not finished"
-                            : record.error().message),
-          std::move(state));
+  // A removal or a further expansion also ends a difference of the size.
+  const auto& open = intents_.open_intents();
+  const auto earlier = open.find(request.name);
+  const bool supersedes =
+      (std::is_same_v<Request, RemoveRequest> || std::is_same_v<Request, ResizeRequest>) &&
+      earlier != open.end() && earlier->second && earlier->second->kind == Intent::Kind::kResize;
+  for (const std::string_view volume :
+       {supersedes ? std::string_view{} : request.name, source_of(request),
+        pool_of(catalog_, request.device_class)})
+    if (auto recovered = check_recovered(volume); !recovered)
+      return failed(recovered.error(), std::move(state));
   const auto plan = planner(*state.group, catalog_, request);
   if (!plan) return failed(plan.error(), std::move(state));
+  Status done;
   if (!plan->commands.empty())
-    if (auto done = plan->one_commit ? commit(*plan, state) : carry_out(*plan, state); !done)
-      return failed(done.error(), std::move(state));
+    done = plan->one_commit ? commit(*plan, state) : carry_out(*plan, state);
+  else if (!std::is_same_v<Request, TagsRequest>)
+    done = confirm(request.name, state);
+  if (!done) return failed(done.error(), std::move(state));
+  if (supersedes) recover();
   const auto lv = find(state, request.name);
   if (!lv) return failed(lv.error(), std::move(state));
   std::optional<model::LogicalVolume> volume;
@@ -215,22 +180,34 @@ Status VolumeGroupOwner::carry_out(const Plan& plan, model::VgState& state) {
       }
     if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
     state = group_.read();
-    if (done) done = finish(intent, state);
+    if (done) done = finish(intent, before, state);
   }
   // The lvm program may have died during the change.
-  if (!done) resumed_ = try_to_resume(0ms);
+  if (!done) recovery_.resume();
   failpoint("worker.finished");
-  if (!done && intent.hides_volume()) {
-    done = std::unexpected(undo(intent, std::move(done.error())));
+  if (done) {
+    done = end(intent);
+  } else {
+    done = std::unexpected(recover_from(std::move(done.error()), intent, state));
     state = group_.read();
-    return done;
   }
-  // LVM may have committed the failed growth: then the kernel must load the new size.
-  if (!done && intent.kind == Intent::Kind::kResize)
-    if (const auto settled = settle(intent, group_, executor_); !settled) return done;
-  const Status ended = end(intent);
   failpoint("worker.ended");
-  return done ? ended : done;
+  return done;
+}
+
+Status VolumeGroupOwner::confirm(const std::string& volume, model::VgState& state) {
+  const model::LogicalVolume* const lv = state.group->find(volume);
+  if (lv == nullptr || check_device_size(*lv)) return {};
+  const Intent intent{.kind = Intent::Kind::kResize,
+                      .volume = volume,
+                      .vg_id = state.group->id,
+                      .seqno = state.group->seqno,
+                      .lv_id = lv->id,
+                      .ownership = {}};
+  if (auto begun = begin(intent); !begun) return begun;
+  recover();
+  state = group_.read();
+  return check_recovered(volume);
 }
 
 Status VolumeGroupOwner::commit(const Plan& plan, model::VgState& state) {
@@ -272,7 +249,7 @@ Status VolumeGroupOwner::carry_out_removal(const Plan& plan, const model::Logica
           {{log::kVg, volume_group_}, {log::kLv, lv.name}});
     state = group_.read();
   }
-  if (!state.group) return done;
+  if (!state.group) return done ? std::unexpected(state.group.error()) : done;
   // Only the state shows whether the volume exists: a command may fail after its commit.
   if (const model::LogicalVolume* const left = state.group->find(lv.name)) {
     if (!done) return done;
@@ -280,16 +257,23 @@ Status VolumeGroupOwner::carry_out_removal(const Plan& plan, const model::Logica
     return fail(Code::kInternal, "{} still exists after lvremove", lv.path);
   }
   remove_links(lv, executor_);
-  return check_nothing_lost(before, *state.group, lv);
+  if (auto kept = check_nothing_lost(before, *state.group, lv); !kept) return kept;
+  return done ? check_kernel(*state.group, lv) : done;
 }
 
-Status VolumeGroupOwner::finish(const Intent& intent, const model::VgState& after) {
+Status VolumeGroupOwner::finish(const Intent& intent,
+                                const std::optional<model::LogicalVolume>& before,
+                                const model::VgState& after) {
   const auto lv = find(after, intent.volume);
   if (!lv) return std::unexpected(lv.error());
   if (*lv == nullptr)
     return fail(Code::kInternal, "{} does not exist after LVM's {}", executor_.path(intent.volume),
                 to_string(intent.kind));
+  if (auto agrees = check_kernel(*after.group, before.value_or(**lv)); !agrees) return agrees;
   if (!intent.hides_volume()) return {};
+  if ((*lv)->size < intent.ownership.size)
+    return fail(Code::kInternal, "LVM created {} with {} instead of {} bytes", (*lv)->path,
+                (*lv)->size.value, intent.ownership.size.value);
   return make_ready(**lv, intent, executor_);
 }
 
@@ -310,18 +294,27 @@ Error VolumeGroupOwner::explain(const model::VolumeGroup& group, const Plan& pla
   return error;
 }
 
-Error VolumeGroupOwner::undo(const Intent& intent, Error cause) {
-  Intent removal = intent;
-  removal.kind = Intent::Kind::kUndo;
-  // With this record, the next worker removes the volume after a crash or a failure.
-  Status undone = begin(removal);
-  if (undone) undone = settle(removal, group_, executor_);
-  if (undone) undone = end(removal);
-  if (!undone)
-    cause.rollback = fmt::format(
-        "{} may still exist: it is hidden, and lvmd tries to remove it again with the next change "
-        "({})",
-        executor_.path(intent.volume), undone.error().message);
+Error VolumeGroupOwner::recover_from(Error cause, Intent intent, const model::VgState& after) {
+  const model::LogicalVolume* const lv = find(after, intent.volume).value_or(nullptr);
+  const bool exists = lv != nullptr && intent.is_about(*lv);
+  Status recovered;
+  if (intent.hides_volume()) {
+    intent.kind = Intent::Kind::kUndo;
+    if (exists) intent.lv_id = lv->id;
+    recovered = begin(intent);
+  } else if (intent.kind == Intent::Kind::kRemove && exists) {
+    // The caller learns that the volume was not removed, so it must stay.
+    recovered = end(intent);
+  }
+  if (recovered) {
+    recover();
+    recovered = check_recovered(intent.volume);
+  }
+  if (recovered) return cause;
+  if (intent.hides_volume())
+    cause.rollback = "the volume stays hidden: " + recovered.error().message;
+  else
+    cause.message += ". lvmd keeps trying to recover; `lvmd health` shows what prevents it";
   return cause;
 }
 

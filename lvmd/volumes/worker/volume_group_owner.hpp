@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <filesystem>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +20,7 @@
 #include "lvmd/volumes/worker/intent_log.hpp"
 #include "lvmd/volumes/worker/lvm_executor.hpp"
 #include "lvmd/volumes/worker/plan.hpp"
+#include "lvmd/volumes/worker/recovery.hpp"
 #include "lvmd/volumes/worker/repair.hpp"
 
 namespace lvmd::volumes::worker {
@@ -54,7 +54,7 @@ class VolumeGroupOwner {
 
   // Resumes the devices that an earlier worker left suspended (P-INTENT-4). Call before anything
   // that runs LVM.
-  void resume();
+  void resume() { recovery_.resume(); }
   // The work between requests: finishes or undoes incomplete changes of an earlier worker
   // (P-INTENT-1), then checks lvmd's volumes (P-REPAIR-1). due() is the time until work() has
   // something to do; 0: now; absent: nothing before wake(). work() does one step, which takes about
@@ -62,7 +62,7 @@ class VolumeGroupOwner {
   [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
   [[nodiscard]] bool work();
   // Completes the work that must not wait for the next worker. Call it before the worker ends.
-  void finish();
+  void finish() { scans_.finish(); }
   // Call when the group may have become usable. Makes open intents and the repair due again.
   void wake();
 
@@ -97,26 +97,27 @@ class VolumeGroupOwner {
   // The part of carry_out() that removes `lv`.
   [[nodiscard]] Status carry_out_removal(const Plan& plan, const model::LogicalVolume& lv,
                                          model::VgState& state);
-  [[nodiscard]] Status finish(const Intent& intent, const model::VgState& after);
+  // Verifies a creation or an expansion, and completes a new volume, which has no `before`.
+  [[nodiscard]] Status finish(const Intent& intent,
+                              const std::optional<model::LogicalVolume>& before,
+                              const model::VgState& after);
+  // For a request that the metadata already fulfils: makes the device of `volume` follow.
+  [[nodiscard]] Status confirm(const std::string& volume, model::VgState& state);
 
   // The reason why LVM refused the plan: a full metadata area or no space, as far as `group` and
   // Plan::smallest show it; otherwise `error`.
   [[nodiscard]] Error explain(const model::VolumeGroup& group, const Plan& plan, Error error);
-  // Removes a new volume that could not be completed. Returns `cause`, with the error of the
-  // removal if that failed too.
-  [[nodiscard]] Error undo(const Intent& intent, Error cause);
+  // Recovers from a failed change: removes a new volume, or makes the kernel follow what LVM has
+  // committed. `after` is the state after the failure. Returns `cause`, with the reason if the
+  // recovery failed too.
+  [[nodiscard]] Error recover_from(Error cause, Intent intent, const model::VgState& after);
 
   [[nodiscard]] Status begin(const Intent& intent);
   [[nodiscard]] Status end(const Intent& intent);
 
-  // Settles the open intents. An intent that cannot be settled now stays open, its volume stays
-  // hidden if it was, and the next change tries again (P-INTENT-2).
-  void settle_open();
-  void warn_once(const std::string& volume, const std::string& message);
-
-  // resume_interrupted() with every open intent. Waits at most `lock_wait` for LVM's lock of the
-  // group.
-  [[nodiscard]] bool try_to_resume(std::chrono::milliseconds lock_wait);
+  void recover();
+  // Unavailable, with the reason, if the recovery of this volume or pool has failed.
+  [[nodiscard]] Status check_recovered(std::string_view volume) const;
 
   std::string volume_group_;
   model::ClassCatalog catalog_;
@@ -127,13 +128,8 @@ class VolumeGroupOwner {
   UdevBacklog udev_backlog_;
   LvmExecutor executor_;
   IntentLog intents_;
-  // The last try_to_resume() succeeded.
-  bool resumed_ = false;
-  // work() settles the open intents.
-  bool settle_due_ = true;
+  Recovery recovery_;
   Repair repair_;
-  // The last warning about a volume's intent, so that each is logged once.
-  std::map<std::string, std::string> warned_;
 };
 
 }  // namespace lvmd::volumes::worker

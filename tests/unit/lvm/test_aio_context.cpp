@@ -43,3 +43,13 @@ TEST_CASE("a command gets the context of the command before it", "[lvm]") {
   }
   CHECK(io_destroy(first) == 0);
 }
+
+TEST_CASE("the context of a command with an error is really destroyed", "[lvm]") {
+  const bool is_during_command = GENERATE(false, true);
+  lvmd::lvm::keep_aio_context();
+  const aio_context_t context = make();
+  if (is_during_command) lvmd::lvm::discard_aio_context();
+  CHECK(io_destroy(context) == 0);
+  if (!is_during_command) lvmd::lvm::discard_aio_context();
+  CHECK(io_destroy(context) < 0);
+}

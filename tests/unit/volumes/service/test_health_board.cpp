@@ -23,7 +23,8 @@ struct Rig {
       {.worker_runs = [this](std::string_view name) { return workers.contains(name); },
        .observer_runs = [this](std::string_view /*name*/) { return observer; },
        .observer_step = [this](std::string_view name) { return find(observer_steps, name); },
-       .worker_step = [this](std::string_view name) { return find(worker_steps, name); }}};
+       .worker_step = [this](std::string_view name) { return find(worker_steps, name); },
+       .worker_warnings = [](std::string_view /*name*/) { return std::vector<std::string>{}; }}};
 
   static std::optional<Step> find(const std::map<std::string, Step, std::less<>>& steps,
                                   std::string_view name) {

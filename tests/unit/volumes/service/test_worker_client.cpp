@@ -89,6 +89,29 @@ TEST_CASE("the state of a reply is in the model before the call is answered [P-R
   CHECK((*rig.model.group("vg0"))->physical_volumes[0].free.value == 42);
 }
 
+TEST_CASE("calls that wait fail when a disk hangs, and the running change goes on [P-STATE-8]",
+          "[server]") {
+  ClientRig rig;
+  rig.attach();
+  auto running = rig.create("one");
+  auto queued = rig.create("two");
+  rig.client.fail_calls_if_disk_hangs();
+  CHECK(running.wait_for(0s) == std::future_status::timeout);
+  rig.observer = Step{.what = "read /dev/sdb", .since = monotonic_now(), .limit = 0s};
+  rig.client.fail_calls_if_disk_hangs();
+  auto repeated = rig.create("one");
+  for (auto* const call : {&running, &queued, &repeated}) {
+    const auto outcome = outcome_of(*call);
+    REQUIRE_FALSE(outcome);
+    CHECK(outcome.error().reason == reason::kCommandStuck);
+  }
+  rig.observer.reset();
+  auto after_the_hang = rig.create("one");
+  rig.reply(rig.receive().id());
+  CHECK(outcome_of(after_the_hang));
+  CHECK(rig.client.queued() == 0);
+}
+
 TEST_CASE("identical concurrent requests are one change with one answer [P-RUN-20]", "[server]") {
   ClientRig rig;
   rig.attach();

@@ -1,0 +1,148 @@
+#include "lvmd/volumes/worker/kernel_state.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "lvmd/base/log.hpp"
+#include "lvmd/base/reason.hpp"
+#include "lvmd/devmapper/device_mapper.hpp"
+#include "lvmd/devmapper/group_devices.hpp"
+#include "lvmd/lvm/vg_lock.hpp"
+#include "lvmd/model/mapped_name.hpp"
+#include "lvmd/volumes/worker/volume_node.hpp"
+
+namespace lvmd::volumes::worker {
+namespace {
+
+using devmapper::GroupDevice;
+using Devices = std::vector<GroupDevice>;
+// The paths of volumes by their ids.
+using Paths = std::map<std::string, std::string>;
+
+Failure kernel_differs(const model::LogicalVolume& lv, std::string_view how) {
+  return fail(Code::kInternal, "the kernel and LVM's metadata differ: {} {}", lv.path, how)
+      .because(reason::kKernelDiffers);
+}
+
+bool has_volume(const model::VolumeGroup& group, std::string_view id) {
+  return std::ranges::find(group.logical_volumes, id, &model::LogicalVolume::id) !=
+         group.logical_volumes.end();
+}
+
+// Adds `lv`, its parts, and their parts.
+void add_with_parts(const model::VolumeGroup& group, const model::LogicalVolume& lv, Paths& paths) {
+  if (!paths.emplace(lv.id, lv.path).second) return;
+  for (const model::LogicalVolume& other : group.logical_volumes)
+    if (other.part_of == lv.name) add_with_parts(group, other, paths);
+}
+
+Status remove_selected(const model::VolumeGroup& group, std::string_view cause,
+                       const std::function<Devices(const Devices&)>& select) {
+  auto all = devmapper::list_group_devices(group.id);
+  if (!all) return std::unexpected(all.error());
+  if (select(*all).empty()) return {};
+  const auto lock = lvm::take_vg_lock(group.name);
+  if (!lock) return std::unexpected(lock.error());
+  if (!*lock) return fail(Code::kAborted, "another process holds LVM's lock of {}", group.name);
+  // Without the lock, the list may have shown the middle of another process's LVM command.
+  all = devmapper::list_group_devices(group.id);
+  if (!all) return std::unexpected(all.error());
+  const Devices selected = select(*all);
+  if (auto removed = devmapper::remove_devices(selected); !removed) return removed;
+  for (const GroupDevice& device : selected)
+    log::notice(
+        fmt::format("removed the device {}, which {} left behind", device.listed.name, cause),
+        {{log::kVg, group.name}});
+  return {};
+}
+
+}  // namespace
+
+Status check_device_size(const model::LogicalVolume& lv) {
+  // The size of a thick snapshot's device depends on its origin.
+  if (!lv.is_active() || lv.role == model::LvRole::kCowSnapshot) return {};
+  const auto size = device_size(*lv.device);
+  if (!size) return std::unexpected(size.error());
+  if (*size == lv.size) return {};
+  return kernel_differs(lv, fmt::format("has {} bytes in the kernel and {} in the metadata",
+                                        size->value, lv.size.value));
+}
+
+Status check_kernel(const model::VolumeGroup& after, const model::LogicalVolume& lv) {
+  const auto now = std::ranges::find(after.logical_volumes, lv.id, &model::LogicalVolume::id);
+  if (now == after.logical_volumes.end()) {
+    const auto device = devmapper::DeviceMapper{}.device(after.id, lv.id);
+    if (!device) return std::unexpected(device.error());
+    if (*device) return kernel_differs(lv, "was removed, but its device still exists");
+  } else {
+    if (lv.is_active() && !now->is_active()) return kernel_differs(lv, "is no longer active");
+    if (auto equal = check_device_size(*now); !equal) return equal;
+  }
+  const model::LogicalVolume* const pool = after.find(lv.pool);
+  if (pool == nullptr || !pool->pool_condition ||
+      pool->pool_condition->health() != model::PoolHealth::kTransactionMismatch)
+    return {};
+  return kernel_differs(*pool,
+                        fmt::format("has transaction id {} in the kernel and {} in the metadata",
+                                    pool->pool_condition->kernel_transaction,
+                                    pool->pool_condition->metadata_transaction));
+}
+
+Status remove_stale_devices(const model::VolumeGroup& group, std::string_view name,
+                            std::string_view lv_id) {
+  // A renamed volume keeps its id.
+  if (lv_id.empty() || has_volume(group, lv_id)) return {};
+  // An interrupted attempt may have removed only the top device. lvm(8) reserves these names.
+  const auto is_part = [&,
+                        mapped = model::mapped_name(group.name, name)](const GroupDevice& device) {
+    for (const char* const suffix :
+         {"_rimage_", "_rmeta_", "_mimage_", "_mlog", "_corig", "_wcorig"})
+      if (device.listed.name.starts_with(mapped + suffix))
+        return !has_volume(group, device.volume.lv_id);
+    return false;
+  };
+  return remove_selected(group, "the removal of its volume", [&](const Devices& all) {
+    Devices stale;
+    for (const GroupDevice& device : all)
+      if (device.volume.lv_id == lv_id || is_part(device)) stale.push_back(device);
+    for (std::size_t i = 0; i < stale.size(); ++i)
+      for (const GroupDevice& device : all)
+        if (std::ranges::count(stale[i].below, device.listed.number) != 0 &&
+            device.volume.lv_id != lv_id && !is_part(device) &&
+            !has_volume(group, device.volume.lv_id))
+          stale.push_back(device);
+    return stale;
+  });
+}
+
+Status undo_partial_activation(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                               bool is_new) {
+  if (lv.is_active() || lv.pool_condition) return {};
+  Paths paths;
+  add_with_parts(group, lv, paths);
+  // Active thin volumes use the parts of their inactive external origin.
+  const auto uses_it = [&lv](const model::LogicalVolume& other) {
+    return other.origin == lv.name && other.is_active();
+  };
+  if (paths.size() == 1 || std::ranges::any_of(group.logical_volumes, uses_it)) return {};
+  return remove_selected(group, "an incomplete activation", [&](const Devices& all) {
+    Devices partial;
+    for (const GroupDevice& device : all) {
+      if (!paths.contains(device.volume.lv_id)) continue;
+      const bool is_top =
+          device.volume.lv_id == lv.id && device.volume.layer != devmapper::DeviceLayer::kReal;
+      const bool is_intended =
+          !is_new && leads_to(paths.at(device.volume.lv_id), device.info.state);
+      if (device.info.state.live_table && (is_top || is_intended)) return Devices{};
+      partial.push_back(device);
+    }
+    return partial;
+  });
+}
+
+}  // namespace lvmd::volumes::worker
