@@ -1,7 +1,6 @@
-# Tests are compiled for compile time: fortified sources want an optimiser. Files of tests have
-# constants and fakes of one name, so they are not joined, as the clang build does it with others.
+# Tests are compiled for a short compile time (ADR 15). Fortified sources need an optimiser.
 test_options = ['optimization=0', 'debug=false']
-test_args = ['-U_FORTIFY_SOURCE']
+test_args = ['-U_FORTIFY_SOURCE', '-DCATCH_CONFIG_FAST_COMPILE']
 
 subdir('catch_runner')
 subdir('object_store')

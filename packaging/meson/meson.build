@@ -18,7 +18,7 @@ add_project_arguments(
   '-DLVMD_VERSION="' + meson.project_version() + '"',
   language: 'cpp',
 )
-if get_option('buildtype') != 'debug'
+if get_option('optimization') != '0'
   add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2', language: 'cpp')
 endif
 add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,--as-needed', language: 'cpp')

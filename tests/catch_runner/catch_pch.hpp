@@ -1,3 +1,20 @@
-// Precompiled for the programs of cases, half of whose compilation is to read this.
+// Precompiled for the test programs: Catch2, and the large headers that most of their files need.
 
-#include <catch2/catch.hpp>  // IWYU pragma: export
+#include <fmt/format.h>
+
+#include <catch2/catch.hpp>
+#include <chrono>
+#include <condition_variable>
+#include <deque>
+#include <expected>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <future>
+#include <map>
+#include <optional>
+#include <ranges>
+#include <set>
+#include <span>
+#include <thread>
+#include <variant>

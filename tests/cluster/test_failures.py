@@ -5,6 +5,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from tests.e2e.kube import NODE
 from tests.e2e.logical_volume import LogicalVolume
 
@@ -27,6 +29,7 @@ class Failures(ClaimCase):
         self.assert_failure(volume.read() or {}, "CreateVolume", "space")
         self.wait_for_event(uid, "VolumeCreationFailed", "space")
 
+    @pytest.mark.long
     def test_a_volume_with_swap_fails_until_it_is_wiped(self) -> None:
         """[P-CSI-31, P-MOUNT-4, P-MOUNT-22, R-CSI-3, R-CSI-4, R-CSI-6]"""
         claim = self.make_claim_at_once()
@@ -107,6 +110,7 @@ class Failures(ClaimCase):
         self.assert_passes(claim, "Removed")
         self.assert_removed(claim, handle)
 
+    @pytest.mark.long
     def test_a_volume_that_has_grown_and_that_a_process_of_the_node_uses(self) -> None:
         """[E-EDGE-17, P-CSI-42, P-MOUNT-22, R-CSI-3, R-CSI-4, R-CSI-6]"""
         claim = self.make_claim(THICK)

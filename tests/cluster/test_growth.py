@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from .claim import Claim
 from .claim_case import MIB, ClaimCase
 from .installation import THICK, THIN
@@ -28,6 +30,7 @@ class Growth(ClaimCase):
         self.delete_pod()
         self.assert_passes(claim, "VolumeReady", "Created")
 
+    @pytest.mark.long
     def test_a_claim_grows_before_its_first_pod(self) -> None:
         """[E-EDGE-6, E-EDGE-13..14, C-GROW-1, C-GROW-4, R-CSI-3, R-CSI-6]"""
         claim = self.make_claim_at_once()
@@ -37,6 +40,7 @@ class Growth(ClaimCase):
         self.assert_passes(claim, "Published")
         self.assert_grown(claim)
 
+    @pytest.mark.long
     def test_a_growth_without_space_fails_until_less_is_requested(self) -> None:
         """[E-EDGE-15, C-GROW-3, P-RESIZE-3, R-CSI-3, R-CSI-4, R-CSI-6]"""
         claim = self.make_claim(THICK)

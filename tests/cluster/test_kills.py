@@ -4,6 +4,8 @@ long_kills.py. The ids in brackets are rules of docs/protocol.md (P-) and docs/c
 
 from __future__ import annotations
 
+import pytest
+
 from . import objects
 from .installation import THIN
 from .kill_case import KillCase
@@ -57,6 +59,7 @@ class Kills(KillCase):
         self.kill_in_change()
         self.assert_removed(claim, handle)
 
+    @pytest.mark.long
     def test_a_kill_in_each_call_of_a_snapshot(self) -> None:
         """[P-INTENT-1, C-CREATE-1]"""
         claim = self.make_claim(THIN)

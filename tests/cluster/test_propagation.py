@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import hashlib
 
+import pytest
+
 from .case import Case
 from .installation import DRIVER
 from .objects import DEVICE, PATH, WRITER
@@ -38,6 +40,7 @@ class Propagation(Case):
         self.delete_pod()
         self.assert_nothing_is_left(device, staging, target)
 
+    @pytest.mark.long
     def test_a_pod_writes_on_while_kubelet_restarts(self) -> None:
         """[E-FLOW-9]"""
         device = self.make_volume()
@@ -63,6 +66,7 @@ class Propagation(Case):
 class RawBlock(Case):
     mode = "Block"
 
+    @pytest.mark.long
     def test_a_container_has_the_device_and_it_ends_with_the_pod(self) -> None:
         """[E-FLOW-4, E-FLOW-8]"""
         device = self.make_volume()

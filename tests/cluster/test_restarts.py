@@ -3,6 +3,8 @@ is in test_propagation.py."""
 
 from __future__ import annotations
 
+import pytest
+
 from .claim_case import ClaimCase
 from .installation import AT_ONCE, THICK
 from .objects import WRITER
@@ -30,6 +32,7 @@ class Restarts(ClaimCase):
         self.delete_pod()
         self.assert_passes(claim, "VolumeReady", "Created")
 
+    @pytest.mark.long
     def test_a_pod_writes_on_while_the_control_plane_restarts(self) -> None:
         """[E-FLOW-9]"""
         claim = self.make_claim(THICK)

@@ -3,6 +3,8 @@ was deleted. The ids in brackets are rules of docs/reconciler.md."""
 
 import time
 
+import pytest
+
 from . import before_lvmd
 from .case import MIB, Case
 from .daemon_pod import ACCOUNT, PACKAGING, DaemonPod
@@ -31,6 +33,7 @@ class ApiAnswers(Case):
         self.wait_for_size(other, "64Mi")  # by then it has detected that the first one is deleted
         self.assert_volume(uid, 64 * MIB)
 
+    @pytest.mark.long
     def test_a_group_without_its_crd_is_looked_for_again(self) -> None:
         """[R-KUBE-5]"""
         self.addCleanup(self.stage.plane.apply, _CRD_FILE)

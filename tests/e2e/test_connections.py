@@ -8,6 +8,8 @@ import time
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import pytest
+
 from tests.e2e.kube.certificates import make_certificates
 from tests.e2e.kube.fault_proxy import FaultProxy
 from tests.e2e.kube.faults import Faults
@@ -45,6 +47,7 @@ class Connections(Case):
         self.assertLess(time.monotonic() - began, limit)
         self.assert_volume(uid, 8 * MIB)
 
+    @pytest.mark.long
     def test_connections_that_a_load_balancer_forgot_are_not_used_again(self) -> None:
         """[R-KUBE-7, R-KUBE-15]"""
         relay = self.enterContext(TcpRelay(port_of(self.stage.plane.url)))
@@ -53,6 +56,7 @@ class Connections(Case):
         relay.go_silent()
         self.make_one("-after", _SILENCE_SECONDS)
 
+    @pytest.mark.long
     def test_a_peer_that_answers_no_packet_is_given_up(self) -> None:
         """[R-KUBE-15]"""
         machine = self.stage.machine

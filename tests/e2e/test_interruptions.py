@@ -1,5 +1,7 @@
 """After any stop, kill or lost connection, the actual state becomes the desired state."""
 
+import pytest
+
 from tests.e2e.kube.certificates import GUEST_VIEW_OF_HOST
 
 from .case import MIB, Case, status
@@ -45,6 +47,7 @@ class Interruptions(Case):
         self.wait_for_size(new, "64Mi")
         self.assert_volume(new_uid, 64 * MIB)
 
+    @pytest.mark.long
     def test_killed_in_the_middle_of_its_work(self) -> None:
         """[R-RUN-1]"""
         volumes = [self.volume(f"-{number}") for number in range(3)]

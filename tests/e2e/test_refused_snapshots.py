@@ -6,6 +6,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from .case import MIB, condition, finalizers
 from .logical_volume import GROUP, LogicalVolume
 from .online_case import SnapshotCase, snapshot_of
@@ -60,6 +62,7 @@ class RefusedSnapshots(SnapshotCase):
         self.wait_until_gone(snapshot)
         self.assertEqual(self.stored(origin), 0)
 
+    @pytest.mark.long
     def test_another_operators_snapshot(self) -> None:
         """[R-ONLINE-13]"""
         origin = self.origin("of wednesday")
@@ -86,6 +89,7 @@ class RefusedSnapshots(SnapshotCase):
         self.assert_volume(uid, 64 * MIB)
         self.shell(f"lvremove -q -f vg_e2e/{uid}")
 
+    @pytest.mark.long
     def test_a_source_without_a_repository(self) -> None:
         """[R-ONLINE-13]"""
         origin = self.origin("of thursday")

@@ -34,7 +34,8 @@ rpc_tests = executable(
   cpp_args: test_args + ['-DLVMD_SERVER_OF_THIS_BUILD="' + lvmd_server.full_path() + '"'],
   cpp_pch: catch_pch,
   implicit_include_directories: false,
-  override_options: test_options,
+  # The files use the same names, so only neighbours are joined.
+  override_options: test_options + ['unity_size=8'],
   dependencies: [
     contract_cases_dep,
     csi_app_dep,

@@ -14,8 +14,7 @@
 namespace lvmd::system_tests {
 namespace {
 
-constexpr const char* kConfig = "/etc/topolvm/lvmd.yaml";
-constexpr const char* kBefore = "/run/before-served-group.yaml";
+constexpr const char* kConfigBefore = "/run/before-served-group.yaml";
 
 }  // namespace
 
@@ -23,7 +22,7 @@ ServedGroup::ServedGroup(std::string name, int count, const std::string& classes
                          const std::string& prepare, LoopGroup::Sizes sizes)
     : group_(std::move(name), count, sizes), client_(kSocket), service_("vg/" + group_.name()) {
   if (!prepare.empty()) must(prepare);
-  must(fmt::format("cp {} {}", kConfig, kBefore));
+  must(fmt::format("cp {} {}", kConfig, kConfigBefore));
   std::ofstream{"/run/served-classes"} << classes;
   must(
       fmt::format("sed -i '/^device-classes:/r /run/served-classes' {} && systemctl reload "
@@ -35,7 +34,7 @@ ServedGroup::ServedGroup(std::string name, int count, const std::string& classes
 ServedGroup::~ServedGroup() {
   // A destructor can't fail the case; the next case would tell.
   static_cast<void>(
-      shell(fmt::format("cp {} {} && systemctl reload lvmd.service", kBefore, kConfig)));
+      shell(fmt::format("cp {} {} && systemctl reload lvmd.service", kConfigBefore, kConfig)));
   static_cast<void>(eventually([this] { return pid_of("lvmd-worker " + group_.name()) == 0; },
                                std::chrono::seconds{10}));
 }

@@ -7,6 +7,7 @@
 
 namespace lvmd::system_tests {
 
+inline constexpr const char* kConfig = "/etc/topolvm/lvmd.yaml";
 inline constexpr const char* kSocket = "/run/topolvm/lvmd.sock";
 inline constexpr const char* kReadOnlySocket = "/run/topolvm/lvmd-ro.sock";
 

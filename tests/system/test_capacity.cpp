@@ -231,7 +231,7 @@ TEST_CASE("LVM decides a creation above the available space [P-AVAIL-2, P-CREATE
 }
 
 TEST_CASE("LVM makes nothing in a group that misses a PV, and removes there [P-STATE-5]",
-          "[system]") {
+          "[.][long]") {
   const auto lvm = lvm::LvmSession::open();
   REQUIRE(lvm);
   const ScatteredGroup group{3};

@@ -92,7 +92,7 @@ TEST_CASE("lvmd explains itself", "[system]") {
 }
 
 TEST_CASE("a socket-name that systemd doesn't listen on stops the start, naming both [P-SOCK-7]",
-          "[system]") {
+          "[.][long]") {
   must("cp /etc/topolvm/lvmd.yaml /run/kept.yaml");
   must("sed -i 's#socket-name: .*#socket-name: /run/topolvm/other.sock#' /etc/topolvm/lvmd.yaml");
   const Done restarted = shell("systemctl restart lvmd.service");

@@ -17,7 +17,6 @@ namespace v1 = lvmd::v1;
 
 namespace {
 
-constexpr const char* kConfig = "/etc/topolvm/lvmd.yaml";
 constexpr const char* kCsiSocket = "/var/lib/kubelet/plugins/topolvm.io/csi.sock";
 constexpr const char* kRegistrationSocket =
     "/var/lib/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock";
@@ -121,7 +120,7 @@ TEST_CASE("with lvmd-csi.socket, kubelet finds the driver and calls it [P-CSI-1,
   CHECK(shell(std::string{"ls "} + kCsiSocket + " " + kRegistrationSocket).exit_code == 2);
 }
 
-TEST_CASE("csi without its sockets stops the start, naming path and unit [P-CSI-2]", "[system]") {
+TEST_CASE("csi without its sockets stops the start, naming path and unit [P-CSI-2]", "[.][long]") {
   const CsiInFile csi{"csi: {}"};
   const Done restarted = shell("systemctl restart lvmd.service");
   const std::string journal = output_of("journalctl -u lvmd.service --no-pager -n 30 -o cat");
@@ -143,7 +142,7 @@ TEST_CASE("check-config compares csi with lvmd-csi.socket [P-CLI-10]", "[system]
 }
 
 TEST_CASE("mounts at kubelet's targets are reported, whoever made them [P-MOUNT-21, P-MOUNT-23]",
-          "[system]") {
+          "[.][long]") {
   const std::string type = GENERATE("ext4", "btrfs");
   CAPTURE(type);
   const CsiInFile csi{"csi: {node-name: node-1}"};

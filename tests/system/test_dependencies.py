@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import unittest
 
+import pytest
+
 from .node import Node, machine
 
 MIB = 1 << 20
@@ -175,6 +177,7 @@ class Dependencies(unittest.TestCase):
         self.create_and_remove("thin")
         self.assertEqual(self.node.shell("pgrep -x lvmd-worker"), worker)
 
+    @pytest.mark.long
     def test_growths_while_udevd_handles_no_events(self) -> None:
         """[P-RUN-28]: a growth waits for udev when udev has many events to handle, but not for
         long if udev handles none."""
@@ -203,6 +206,7 @@ class Dependencies(unittest.TestCase):
         self.start_events("create")
         self.node.must("RemoveLV", name="new", device_class="thick")
 
+    @pytest.mark.long
     def test_volumes_of_a_name_that_was_just_removed(self) -> None:
         """[P-CREATE-11, P-REMOVE-23]: their links stay, although udev may not have handled the
         removals yet."""
@@ -245,6 +249,7 @@ class Dependencies(unittest.TestCase):
                         f"systemctl unmask --runtime {units}; systemctl start dm-event.socket")
         self.create_and_remove("thin")
 
+    @pytest.mark.long
     def test_there_is_no_dbus(self) -> None:
         units = "dbus.socket dbus.service"
         self.node.shell(f"systemctl mask --runtime --now {units}")

@@ -46,11 +46,11 @@ void end_amid_a_crowd(const std::function<void()>& end) {
 
 }  // namespace
 
-TEST_CASE("nobody is told CANCELLED when the server is killed [P-STOP-4]", "[system]") {
+TEST_CASE("nobody is told CANCELLED when the server is killed [P-STOP-4]", "[.][long]") {
   end_amid_a_crowd([] { must("kill -KILL " + std::to_string(pid_of("lvmd-server"))); });
 }
 
-TEST_CASE("nobody is told CANCELLED when the supervisor is killed [P-STOP-4]", "[system]") {
+TEST_CASE("nobody is told CANCELLED when the supervisor is killed [P-STOP-4]", "[.][long]") {
   end_amid_a_crowd([] { must("systemctl kill --kill-who main --signal KILL lvmd.service"); });
 }
 

@@ -135,7 +135,7 @@ TEST_CASE(
 }
 
 TEST_CASE("a growth that hangs delays only its volume, and goes on [P-MOUNT-14, P-MOUNT-16]",
-          "[system]") {
+          "[.][long]") {
   MountStage stage;
   const std::string stuck = stage.volume();
   const std::string other = stage.volume();

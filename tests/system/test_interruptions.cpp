@@ -264,7 +264,7 @@ TEST_CASE("a record that nobody can read hides its volume, and deleting it shows
 }
 
 TEST_CASE("records of a newer lvmd are acted upon by nobody, and the log says so [P-INTENT-2]",
-          "[system]") {
+          "[.][long]") {
   const bool later_format = GENERATE(true, false);
   CAPTURE(later_format);
   Scratch scratch;

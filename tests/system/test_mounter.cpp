@@ -34,7 +34,7 @@ TEST_CASE("a mount outlives lvmd [P-MOUNT-1]", "[system]") {
 }
 
 TEST_CASE("a mounter killed at any step loses nothing, the same call goes on [P-MOUNT-12]",
-          "[system]") {
+          "[.][long]") {
   const std::string step = GENERATE("mounter.begun", "mounter.blank", "mounter.made",
                                     "mounter.folder", "mounter.mounted", "mounter.gone");
   CAPTURE(step);
@@ -91,7 +91,7 @@ TEST_CASE("a mounter is where PID 1 is, with what mounting needs and no more [P-
   CHECK((worker & ((1ULL << 18U) | (1ULL << 19U))) == 0);
 }
 
-TEST_CASE("mounters wait for the next jobs, which need no new ones [P-MOUNT-24]", "[system]") {
+TEST_CASE("mounters wait for the next jobs, which need no new ones [P-MOUNT-24]", "[.][long]") {
   MountStage stage;
   const std::string name = stage.volume();
   const std::string other = stage.volume();

@@ -7,6 +7,8 @@ import re
 import time
 import unittest
 
+import pytest
+
 from .node import READ_ONLY_SOCKET, SOCKET, Node, machine
 
 MIB = 1 << 20
@@ -135,6 +137,7 @@ class Restart(NodeCase):
         self.fail(f"lvmd does not serve within {seconds} s: "
                   + self.node.run("systemctl status lvmd.service lvmd.socket; lvmd health")[1])
 
+    @pytest.mark.long
     def test_a_corrected_file_serves_within_ten_seconds(self) -> None:
         """[P-STOP-5]: after 20 s in which no start succeeded and a client connected all the
         time."""

@@ -19,7 +19,7 @@ using std::chrono_literals::operator""s;
 
 namespace {
 
-constexpr auto kNoticed = 15s;
+constexpr auto kPoolNoticed = 15s;
 
 constexpr const char* kClasses =
     "  - {name: beside, volume-group: vg_pools, spare-gb: 0}\n"
@@ -44,7 +44,7 @@ class PoolStage {
         "dd if=/dev/urandom of=/dev/vg_pools/kept bs=1M count=1 oflag=direct conv=fsync "
         "status=none");
     // A look at the usage.
-    REQUIRE(eventually([&] { return used() > 0; }, kNoticed));
+    REQUIRE(eventually([&] { return used() > 0; }, kPoolNoticed));
   }
 
   Client& client() { return served_.client(); }
@@ -74,7 +74,7 @@ class PoolStage {
   void check_unusable(const std::string& state, const std::string& words,
                       const std::string& remedy) {
     CAPTURE(state);
-    CHECK(served_.becomes(Health::kNotServing, kNoticed));
+    CHECK(served_.becomes(Health::kNotServing, kPoolNoticed));
     CHECK(served_.says(words, 1s));
     const Done health = shell("lvmd health");
     CHECK(health.exit_code == 1);
@@ -109,7 +109,7 @@ class PoolStage {
   }
 
   void check_usable() {
-    CHECK(served_.becomes(Health::kServing, kNoticed));
+    CHECK(served_.becomes(Health::kServing, kPoolNoticed));
     CHECK(state_is("ok"));
     CHECK(is_watched());
     CHECK(client().free_bytes("pooled").ok());
@@ -165,7 +165,7 @@ TEST_CASE(
   // The kernel commits the pool's metadata once a second.
   CHECK(
       eventually([] { return pool_status().ends_with("Error") || pool_status().ends_with("Fail"); },
-                 kNoticed));
+                 kPoolNoticed));
   INFO(pool_status());
   if (pool_status().ends_with("Error"))
     stage.check_unusable("error", "cannot read the metadata", "lvconvert --repair vg_pools/pool");
@@ -178,11 +178,12 @@ TEST_CASE(
   stage.check_usable();
 }
 
-TEST_CASE("a pool whose metadata can't be written needs a check [P-POOL-1, P-POOL-4]", "[system]") {
+TEST_CASE("a pool whose metadata can't be written needs a check [P-POOL-1, P-POOL-4]",
+          "[.][long]") {
   PoolStage stage;
   BrokenMetadata broken{"flakey $4 $5 0 600 1 error_writes"};
   write_to("kept", 2);
-  CHECK(eventually([] { return pool_status().find(" ro ") != std::string::npos; }, kNoticed));
+  CHECK(eventually([] { return pool_status().find(" ro ") != std::string::npos; }, kPoolNoticed));
   const std::string remedy =
       R"(--config 'global/thin_check_options=["-q","--clear-needs-check-flag"]')";
   stage.check_unusable("needs_check", "needs a check", remedy);
@@ -193,7 +194,7 @@ TEST_CASE("a pool whose metadata can't be written needs a check [P-POOL-1, P-POO
 }
 
 TEST_CASE("a pool whose transaction id is not that of LVM's metadata is left alone [P-POOL-1]",
-          "[system]") {
+          "[.][long]") {
   PoolStage stage;
   const std::string before = output_of("dmsetup status vg_pools-pool-tpool | cut -d' ' -f4");
   must(fmt::format("dmsetup message vg_pools-pool-tpool 0 'set_transaction_id {} 90'", before));
@@ -214,8 +215,8 @@ TEST_CASE("a pool without data space promises nothing, and its volumes can be re
   REQUIRE(stage.client().create(create_request("pooled", "greedy", 64 * kMiB)).ok());
   write_to("greedy", 40);
   CHECK(eventually([] { return pool_status().find("out_of_data_space") != std::string::npos; },
-                   kNoticed));
-  CHECK(eventually([] { return PoolStage::state_is("out_of_data_space"); }, kNoticed));
+                   kPoolNoticed));
+  CHECK(eventually([] { return PoolStage::state_is("out_of_data_space"); }, kPoolNoticed));
   const auto free = stage.client().free_bytes("pooled");
   CHECK(free.ok());
   CHECK(free.response.free_bytes() == 0);
@@ -234,7 +235,7 @@ TEST_CASE("a pool without data space promises nothing, and its volumes can be re
 }
 
 TEST_CASE("health tells of a pool that dmeventd does not watch, until it does [P-HEALTH-9]",
-          "[system]") {
+          "[.][long]") {
   PoolStage stage;
   const std::string words = "dmeventd does not monitor thin pool vg_pools/pool";
   const std::string unwatched = R"(lvmd_volume_group_unmonitored_pools{volume_group="vg_pools"})";
@@ -242,12 +243,12 @@ TEST_CASE("health tells of a pool that dmeventd does not watch, until it does [P
   // A new observer asks.
   must(fmt::format("lvchange -q --monitor n vg_pools/pool && kill {}",
                    pid_of("lvmd-observer vg_pools")));
-  CHECK(stage.served().says(words, kNoticed));
-  CHECK(stage.served().becomes(Health::kServing, kNoticed));
+  CHECK(stage.served().says(words, kPoolNoticed));
+  CHECK(stage.served().becomes(Health::kServing, kPoolNoticed));
   CHECK(metric(unwatched) == 1.0);
   // LVM tells nobody; the next change does.
   must("lvchange -q --monitor y vg_pools/pool");
   CHECK(stage.client().remove(remove_request("pooled", "kept")).ok());
-  CHECK(stage.served().is_silent_of(words, kNoticed));
+  CHECK(stage.served().is_silent_of(words, kPoolNoticed));
   CHECK(metric(unwatched) == 0.0);
 }

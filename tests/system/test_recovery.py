@@ -6,6 +6,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+import pytest
+
 from .recovery_case import MIB, WORKER, RecoveryCase
 
 # LVM changes the metadata, leaves device-mapper alone, and succeeds.
@@ -75,6 +77,7 @@ class Recovery(RecoveryCase):
         self.node.must("ResizeLV", name="stale", device_class="thick", size_bytes=16 * MIB)
         self.assertEqual(self.size_in_kernel("stale"), 16 * MIB)
 
+    @pytest.mark.long
     def test_a_device_that_is_too_large_is_never_shrunk_but_can_be_removed(self) -> None:
         """[P-INTENT-7, P-INTENT-2]"""
         self.create("large", "thick")
@@ -85,6 +88,7 @@ class Recovery(RecoveryCase):
         self.remove("large", "thick")
         self.assertNotIn("vg_n/large", self.node.shell("lvmd health"))
 
+    @pytest.mark.long
     def test_an_activation_that_fails_after_a_boot_shows_in_health(self) -> None:
         """[P-REPAIR-1]"""
         self.create("unchecked", "thin")
@@ -163,6 +167,7 @@ class Recovery(RecoveryCase):
         self.await_recovery()
         self.remove("kept", "thin")
 
+    @pytest.mark.long
     def test_parts_without_their_volume_are_deactivated_unless_they_are_intended(self) -> None:
         """[P-INTENT-8]"""
         for name in ("half", "examined"):

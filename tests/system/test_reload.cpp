@@ -12,8 +12,6 @@ using lvmd::Code;
 
 namespace {
 
-constexpr const char* kConfig = "/etc/topolvm/lvmd.yaml";
-
 // Edits the file with sed; the end of the case brings the old one back, and has it reloaded.
 class Edited {
  public:
@@ -130,7 +128,7 @@ TEST_CASE("volumes of a class that is gone show in health [P-RELOAD-2]", "[syste
       [] { return shell("lvmd health").output.find("device class thin") == std::string::npos; }));
 }
 
-TEST_CASE("metrics are served on a loopback port and at a Unix socket [P-METRIC-1]", "[system]") {
+TEST_CASE("metrics are served on a loopback port and at a Unix socket [P-METRIC-1]", "[.][long]") {
   must("cp /etc/topolvm/lvmd.yaml /run/before-metrics.yaml");
   const auto scrape = [](const std::string& address, const std::string& arguments) {
     must(

@@ -92,7 +92,7 @@ TEST_CASE("what an administrator changed is told, and what hangs is resumed [P-R
 }
 
 TEST_CASE("a group is there before its volumes are activated, and serves meanwhile [P-REPAIR-1]",
-          "[system]") {
+          "[.][long]") {
   constexpr int kVolumes = 40;
   Scratch scratch;
   must(

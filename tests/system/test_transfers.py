@@ -6,6 +6,8 @@ from __future__ import annotations
 import unittest
 from typing import Any
 
+import pytest
+
 from .stores import SlowRelay
 from .transfer_case import RepositoryCase, TransferCase
 from .transfer_node import MIB, PASSWORD, Target, local, new_id, remote
@@ -26,6 +28,7 @@ class Trees(TreeCase):
                              set(stored["tags"]))
 
 
+@pytest.mark.long
 class Repository(RepositoryCase):
     """More: long_transfers.py."""
 
@@ -49,6 +52,7 @@ class Repository(RepositoryCase):
         self.assertEqual(len(node.snapshots(target)), 1)
 
 
+@pytest.mark.long
 class TemporaryFiles(TransferCase):
     def test_they_are_in_memory(self) -> None:
         """[P-XFER-19]"""
@@ -109,6 +113,7 @@ class Checks(TransferCase):
         self.assert_failed(self.check(target, rest_password="wrong"), "CheckExecutionFailed",
                            "AccessDenied", target.location, transient=False)
 
+    @pytest.mark.long
     def test_a_bucket_that_is_not_there(self) -> None:
         """[P-XFER-14, P-XFER-20]"""
         store = self.s3()
@@ -123,6 +128,7 @@ class Checks(TransferCase):
                                    target.location, transient=False)
         self.assertNotIn("nowhere", self.stored(store.folder))
 
+    @pytest.mark.long
     def test_a_repository_has_its_password(self) -> None:
         """[P-XFER-20]"""
         node, target, identity = self.node, local("checked"), new_id()
@@ -198,6 +204,7 @@ class Refusals(TransferCase):
                     method, {"operation": "OPERATION_BACKUP", "id": "nobody"})
                 self.assertEqual(answer.code, "NOT_FOUND", answer)
 
+    @pytest.mark.long
     def test_a_restic_that_is_too_old_or_not_there(self) -> None:
         """[P-XFER-17]"""
         node = self.node

@@ -153,7 +153,7 @@ TEST_CASE("errors of the file system that the kernel has recorded are returned [
 }
 
 TEST_CASE("a usage that hangs delays only calls for its volume [P-MOUNT-14, P-MOUNT-18]",
-          "[system]") {
+          "[.][long]") {
   MountStage stage;
   const std::string stuck = stage.volume();
   const std::string other = stage.volume();

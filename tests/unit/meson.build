@@ -26,7 +26,8 @@ unit_tests = executable(
   unit_sources,
   include_directories: root,
   implicit_include_directories: false,
-  override_options: test_options,
+  # The files of different modules use the same names, so only neighbours are joined.
+  override_options: test_options + ['unity_size=8'],
   cpp_pch: catch_pch,
   dependencies: unit_deps + [catch_runner_dep],
   # Tests set only the fields that matter to them; the others have their defaults.

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tools.dev import process
-from tools.dev.build import GCC
+from tools.dev.build import OPTIMIZED
 from tools.dev.errors import DevError
 from tools.dev.paths import CACHE, ROOT
 from tools.dev.progress import Progress
@@ -160,10 +160,12 @@ def _installed(commit: str, progress: Progress) -> Path:
     (work / "source").mkdir(parents=True)
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, check=True, capture_output=True)
     subprocess.run(["tar", "-x", "-C", work / "source"], input=archive.stdout, check=True)
-    environment = process.environment() | {"CXX": f"ccache {GCC.compiler}"}
+    environment = process.environment() | {"CXX": f"ccache {OPTIMIZED.compiler}"}
+    # Names in the files of another commit may clash if they are joined as this commit joins them.
     label = f"building {commit[:12]}"
     for step, command in (
-        ("configuring", ["meson", "setup", work / "build", work / "source", *GCC.options]),
+        ("configuring", ["meson", "setup", work / "build", work / "source", *OPTIMIZED.options,
+                         "-Dunity=off"]),
         ("compiling", ["ninja", "-C", work / "build"]),
         ("installing", ["meson", "install", "-C", work / "build", "--no-rebuild", "--strip",
                         "--destdir", work / "tree"]),

@@ -7,14 +7,17 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tools import vm
+from tools.dev.build import OPTIMIZED, Tree
 from tools.dev.progress import Progress
 from tools.dev.vm_session import installed_vm
+
+TREE = Tree(variant=OPTIMIZED, without=("*-tests", "*/torture-client"))
 
 
 @contextmanager
 def bench_vm(progress: Progress, share: Path | None = None) -> Iterator[vm.Machine]:
     """`installed_vm`, like a host."""
-    with installed_vm(progress, share) as machine:
+    with installed_vm(progress, share, TREE) as machine:
         make_like_a_host(machine)
         yield machine
 

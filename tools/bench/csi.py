@@ -19,6 +19,7 @@ from tools.go.build import GoToolsError
 
 from . import csi_report, csi_stage
 from .api_connection import CLAIMS, PODS
+from .bench_vm import TREE
 from .claim_sightings import BOUND, CLAIM, GONE, LOGICAL_VOLUME, POD, RUNNING, VOLUME
 from .claim_watch import ClaimWatch
 from .csi_report import Taken
@@ -42,7 +43,7 @@ def run(progress: Progress, output: Path, options: Options) -> int:
     """Measures in a separate VM, with a separate control plane on the host. Prints the table and
     writes csi.json into `output`."""
     told = Run(f"./dev bench csi {options.csi_words()}")
-    install_tree(progress)
+    install_tree(progress, TREE)
     stored: dict[str, Any] = {}
     try:
         with csi_stage.running() as stage:

@@ -9,8 +9,8 @@ from tests.torture import command as torture_command
 from tools.bench import command as bench_command
 
 from . import (
-    demo_command, evidence_command, fresh_command, image_command, lint_command, tests_command,
-    vm_command,
+    demo_command, evidence_command, fresh_command, image_command, lint_command, process,
+    tests_command, vm_command,
 )
 from .build import build
 from .errors import DevError
@@ -47,6 +47,7 @@ def _build(arguments: argparse.Namespace, progress: Progress) -> int:
 def main() -> int:
     arguments = _parser().parse_args()
     progress = Progress()
+    process.end_normally_on_sigterm()
     try:
         return int(arguments.run(arguments, progress))
     except DevError as error:
@@ -56,6 +57,9 @@ def main() -> int:
     except KeyboardInterrupt:
         print("dev: interrupted", file=sys.stderr)
         return 130
+    finally:
+        progress.silence()
+        process.end_descendants()
 
 
 sys.exit(main())

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import fcntl
 import hashlib
+import json
 import os
 import re
 import shutil
 import subprocess
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from fnmatch import fnmatch
 from pathlib import Path
 
 from . import packages, process
@@ -36,21 +38,19 @@ class Variant:
         return BUILD / self.name
 
 
-# These options halve the time of a build in a clean clone: eight files of a library are compiled
-# together, tests use a precompiled header, and debug information contains only line numbers. The
-# compiler collects no garbage below 1 GiB. `meson setup` by hand sets none of them.
-GCC = Variant(
-    "gcc", "g++",
-    ("-Dwerror=true", "-Dunity=on", "-Dunity_size=8",
-     "-Dcpp_args=-g1 -fpch-preprocess --param=ggc-min-heapsize=1048576"),
-    ("base", "build"))
-# Joins the same files as the gcc build, so that names clash in both or in none. clang-tidy spends
-# most of its time on headers that they share.
+# ADR 15 says what each option saves. `meson setup` by hand sets none of them. All variants join the
+# same files, so that names clash in all or in none.
+_UNITY = ("-Dunity=on", "-Dunity_size=32")
+_GCC = ("-Dwerror=true", *_UNITY,
+        "-Dcpp_args=-g1 -fpch-preprocess --param=ggc-min-heapsize=1048576")
+GCC = Variant("gcc", "g++", (*_GCC, "-Doptimization=g"), ("base", "build"))
+# For benchmarks and container images.
+OPTIMIZED = Variant("optimized", "g++", _GCC, ("base", "build"))
 CLANG = Variant("clang", "clang++-19",
-                ("-Dwerror=true", "-Dunity=on", "-Dunity_size=8", "-Db_pch=false"),
+                ("-Dwerror=true", *_UNITY, "-Db_pch=false", "-Doptimization=0", "-Ddebug=false"),
                 ("base", "build", "full"))
 
-_SANITIZED = ("-Dunity=on", "-Dunity_size=8")
+_SANITIZED = (*_UNITY, "-Doptimization=g")
 _TESTS = ("tests/unit/unit-tests", "tests/rpc/rpc-tests", "lvmd/lvmd-server")
 # A finding of a sanitizer ends the program. Warnings are not errors here, because instrumented code
 # causes additional ones. The other builds check warnings.
@@ -104,32 +104,60 @@ def build(progress: Progress, variant: Variant = GCC) -> Path:
     return variant.directory
 
 
-def install_tree(progress: Progress) -> Path:
-    """Builds, and returns a DESTDIR with exactly the files that `meson install` installs on a host
-    (and the test programs for the VM), without debug symbols."""
-    directory = build(progress)
+@dataclass(frozen=True)
+class Tree:
+    """A DESTDIR with the files that `meson install` installs, without debug symbols."""
+
+    path: Path = INSTALL_TREE
+    variant: Variant = GCC
+    without: tuple[str, ...] = ()
+    """Patterns of installed paths that are neither built nor installed."""
+
+    def has(self, installed: str) -> bool:
+        return not any(fnmatch(installed, pattern) for pattern in self.without)
+
+
+TEST_PROGRAMS = ("/usr/lib/lvmd/tests/*", "/usr/lib/lvmd/bench/*")
+
+
+def install_tree(progress: Progress, tree: Tree = Tree()) -> Path:
+    """Builds the files of `tree`, and returns its path."""
     CACHE.mkdir(exist_ok=True)
+    unfinished = CACHE / "unfinished-install"
     # Another ./dev may do the same at this time.
-    with INSTALL_TREE.with_name("install.lock").open("w") as lock:
+    with (CACHE / "install.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        _install(directory, progress)
-    return INSTALL_TREE
-
-
-def _install(directory: Path, progress: Progress) -> None:
-    unfinished = INSTALL_TREE.with_name(f"unfinished-install-{os.getpid()}")
-    unfinished.mkdir()
-    try:
-        process.logged(
-            "installing into a folder",
-            ["meson", "install", "-C", directory, "--no-rebuild", "--strip", "--destdir",
-             unfinished],
-            progress, log_name="install",
-        )
-        shutil.rmtree(INSTALL_TREE, ignore_errors=True)
-        unfinished.rename(INSTALL_TREE)
-    finally:
         shutil.rmtree(unfinished, ignore_errors=True)
+        if tree.without:
+            _install_some(tree, unfinished, progress)
+        else:
+            process.logged("installing into a directory",
+                           ["meson", "install", "-C", build(progress, tree.variant), "--no-rebuild",
+                            "--strip", "--destdir", unfinished], progress, log_name="install")
+        shutil.rmtree(tree.path, ignore_errors=True)
+        unfinished.rename(tree.path)
+    return tree.path
+
+
+def _install_some(tree: Tree, destination: Path, progress: Progress) -> None:
+    """`meson install` needs all programs, so this follows Meson's list of installed files."""
+    directory = build(progress, replace(tree.variant, targets=("build.ninja",)))
+    listed = json.loads((directory / "meson-info/intro-installed.json").read_text(encoding="utf-8"))
+    targets = json.loads((directory / "meson-info/intro-targets.json").read_text(encoding="utf-8"))
+    files = {source: place for source, place in listed.items() if tree.has(place)}
+    programs = [name for target in targets for name in target["filename"] if name in files]
+    build(progress, replace(tree.variant, targets=tuple(
+        os.path.relpath(program, directory) for program in programs)))
+    for source, place in files.items():
+        installed = destination / place.lstrip("/")
+        installed.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(source, installed)
+        if source in programs:
+            subprocess.run(["strip", installed], check=True)
+        installed.chmod(0o755 if os.access(source, os.X_OK) else 0o644)
+    for found in (destination, *destination.rglob("*")):
+        if found.is_dir():
+            found.chmod(0o755)
 
 
 def _configure(variant: Variant, progress: Progress) -> None:

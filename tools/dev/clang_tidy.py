@@ -19,12 +19,11 @@ import re
 import shlex
 import subprocess
 import time
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from . import build, packages
+from . import build, packages, process
 from .errors import DevError
 from .paths import CACHE, ROOT
 from .progress import Progress
@@ -51,9 +50,8 @@ class _Check:
     """Exists if an earlier run of the same check found nothing."""
 
 
-def run(progress: Progress, deadline: float | None) -> Result:
-    """One case per unit and pass. After `deadline` (time.monotonic) no check starts. Prints the
-    checks that are left out."""
+def run(progress: Progress) -> Result:
+    """One case per unit and pass."""
     begin = time.monotonic()
     result = Result("clang-tidy")
     packages.ensure("full")
@@ -67,9 +65,6 @@ def run(progress: Progress, deadline: float | None) -> Result:
     result.cases = [Case(check.name) for check in checks if check not in todo]
 
     def look(check: _Check) -> None:
-        if deadline is not None and time.monotonic() > deadline:
-            result.left_out.append(check.name)
-            return
         case = _look(check)
         if not case.problem:
             check.mark.touch()
@@ -77,18 +72,14 @@ def run(progress: Progress, deadline: float | None) -> Result:
         result.cases.append(case)
 
     with (progress.step(f"clang-tidy: {len(todo)} of {len(checks)} checks"),
-          ThreadPoolExecutor(os.cpu_count() or 2) as pool):
+          process.thread_pool(os.cpu_count() or 2) as pool):
         list(pool.map(look, todo))
-    if result.left_out:
-        print(f"clang-tidy: out of time; left out: {len(result.left_out)}: "
-              f"{', '.join(result.left_out)}")
     result.seconds = time.monotonic() - begin
     return result
 
 
 def _checks(directory: Path) -> list[_Check]:
-    """The checks of units with sources of this repository. The analyzer and tests are last, because
-    the time may be too short for all."""
+    """The checks of units with sources of this repository. The analyzer and tests are last."""
     database = directory / "compile_commands.json"
     if not database.exists():
         raise DevError("there is no clang build, so the compile commands are unknown")

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from . import build, packages, process, suites
 from .errors import DevError
-from .paths import ROOT
+from .paths import CACHE, ROOT
 from .parts import Runner
 from .progress import Progress
 from .vm_command import write_through
@@ -22,6 +22,18 @@ from .vm_session import go_program, install_tree, installed_vm
 _SCRIPT = Path("tools/demo/demo.sh")
 _VOLUME, _SNAPSHOT, _CLUSTER = "volume", "snapshot", "cluster"
 _SCRIPTS = {_VOLUME: _SCRIPT, _SNAPSHOT: _SCRIPT.with_name("snapshot.sh")}
+_UNUSED = (*build.TEST_PROGRAMS, "*/csi-controller", "*/lvmd-release-staging")
+_TREES = {
+    _VOLUME: build.Tree(CACHE / "install-demo", without=(*_UNUSED, "*/restic", "*-mover")),
+    _SNAPSHOT: build.Tree(CACHE / "install-demo", without=_UNUSED),
+    _CLUSTER: build.Tree(without=("*-tests", "*/torture-client", "*/bench/*")),
+}
+# What a demo builds, and the minutes of its first run and of later runs with two CPUs.
+_PLANS = {
+    _VOLUME: ("lvmd and grpcurl", "6 to 12", "less than a minute"),
+    _SNAPSHOT: ("lvmd, grpcurl and restic", "8 to 16", "about two minutes"),
+    _CLUSTER: ("lvmd and Kubernetes", "18 to 36", "about five minutes"),
+}
 _LIMIT_SECONDS = 15 * 60
 
 
@@ -45,14 +57,19 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
+    if arguments.here and arguments.story != _VOLUME:
+        raise DevError(f"demo {arguments.story} changes the host: it runs in the test VM only")
+    built, first, later = _PLANS[arguments.story]
+    where = "on this host" if arguments.here else "in a VM that it creates meanwhile"
+    print(f"The demo installs missing Debian packages, builds {built}, and runs {where}.\n"
+          f"With two CPUs, the first run takes {first} minutes, and a later run {later}.",
+          file=sys.stderr, flush=True)
     if arguments.here:
-        if arguments.story != _VOLUME:
-            raise DevError(f"demo {arguments.story} changes the host: it runs in the test VM only")
         return _here(progress)
     if arguments.story == _CLUSTER:
         return _cluster(progress)
     script = _SCRIPTS[arguments.story]
-    with installed_vm(progress, share=ROOT / script.parent) as machine:
+    with installed_vm(progress, ROOT / script.parent, _TREES[arguments.story]) as machine:
         done = machine.run(f"bash /mnt/{script.name}", timeout=_LIMIT_SECONDS,
                            on_output=write_through)
     if done.timed_out:
@@ -62,8 +79,11 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
 
 def _cluster(progress: Progress) -> int:
     part = suites.CLUSTER.parts[0]
-    Runner(progress).prepare(part)
-    install_tree(progress)
+    packages.ensure(*part.groups)
+    with process.thread_pool(1) as meanwhile:
+        prepared = meanwhile.submit(Runner(progress).prepare, part)
+        install_tree(progress, _TREES[_CLUSTER])
+        prepared.result()
     return subprocess.run(
         [sys.executable, "-m", "tools.demo.cluster"], cwd=ROOT, check=False,
         env=process.environment() | {"LVMD_SUITE": "demo-cluster"}).returncode
@@ -79,8 +99,14 @@ def _here(progress: Progress) -> int:
             raise DevError(f"demo --here needs {what}; without --here it runs in the test VM")
     packages.ensure("e2e")
     grpcurl = go_program("grpcurl", progress)
-    environment = dict(os.environ, LVMD_DEMO_TREE=str(build.install_tree(progress)))
+    tree = build.install_tree(progress, _TREES[_VOLUME])
+    environment = dict(os.environ, LVMD_DEMO_TREE=str(tree))
     environment["PATH"] = f"{grpcurl.parent}:{environment['PATH']}"
-    return subprocess.run(
-        ["bash", ROOT / _SCRIPT, "--here"], env=environment, cwd=ROOT, check=False
-    ).returncode
+    demo = subprocess.Popen(["bash", ROOT / _SCRIPT, "--here"], env=environment, cwd=ROOT,
+                            start_new_session=True)
+    try:
+        return demo.wait()
+    finally:
+        # The script removes its volume group from the host when it ends, so it gets one signal.
+        demo.terminate()
+        demo.wait()

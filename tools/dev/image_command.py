@@ -10,7 +10,7 @@ from tools.image import PROGRAMS, ImageError, build_image
 
 from . import build
 from .errors import DevError
-from .paths import BUILD
+from .paths import BUILD, CACHE
 from .progress import Progress
 
 
@@ -28,7 +28,8 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
-    tree = build.install_tree(progress)
+    tree = build.install_tree(progress, build.Tree(
+        CACHE / "install-image", build.OPTIMIZED, without=("/usr/lib/lvmd/*", "/usr/sbin/*")))
     for program in PROGRAMS:
         try:
             with progress.step(f"packing the image of {program}"):

@@ -23,9 +23,6 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
     )
     parser.add_argument("--full", action="store_true",
                         help="also build with clang 19 and run clang-tidy")
-    parser.add_argument("--minutes", type=float, metavar="N",
-                        help="with --full: start no check after N minutes, and print the checks "
-                        "that did not run")
     parser.add_argument("--accept-interface", action="store_true",
                         help="first record additions to the interface of clients "
                         "(tests/lint/interface.txt)")
@@ -33,8 +30,6 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
-    if arguments.minutes is not None and not arguments.full:
-        raise DevError("lint: --minutes needs --full")
     suites = named(["lint", "lint-built"] if arguments.full else ["lint"])
     packages.ensure(*sorted({group for suite in suites for group in suite.groups}))
     if arguments.accept_interface:
@@ -46,8 +41,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         report(result)
         results.append(result)
     if arguments.full:
-        deadline = None if arguments.minutes is None else time.monotonic() + arguments.minutes * 60
-        for check in (_clang_build, lambda p: clang_tidy.run(p, deadline)):
+        for check in (_clang_build, clang_tidy.run):
             results.append(check(progress))
             report(results[-1])
     return total(results)

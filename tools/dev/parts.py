@@ -11,7 +11,6 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -19,7 +18,7 @@ from . import build, process, vm_session
 from .errors import DevError
 from .paths import LOGS, ROOT
 from .progress import Progress
-from .results import LEFT_OUT, Result, case_name, read_junit
+from .results import Result, case_name, read_junit
 from .suites import Part, Suite
 
 # The memory of a VM, of its QEMU, and of the servers of its suite.
@@ -34,12 +33,10 @@ _FAILURES, _NO_CASES = 1, 5
 
 @dataclass
 class Runner:
-    """Runs the cases that match `pattern` (an expression of pytest's -k) and start before `until`
-    (time.monotonic). Threads may share it."""
+    """Runs the cases that match `pattern` (an expression of pytest's -k). Threads may share it."""
 
     progress: Progress
     pattern: str = ""
-    until: float | None = None
     _made: set[object] = field(default_factory=set)
     _making: threading.Lock = field(default_factory=threading.Lock)
 
@@ -48,15 +45,11 @@ class Runner:
         cases."""
         begin = time.monotonic()
         result = Result(part.name)
-        left = None if self.until is None else self.until - begin
-        if left is not None and left <= 0:
-            result.left_out.append(part.name)
-            return result
         try:
             if self.pattern and not self.listed(part):
                 return result
             self._make(part)
-            self._run(part, left, result)
+            self._run(part, result)
         except DevError as error:
             result.fail("the suite can run", str(error))
         except Exception:
@@ -102,7 +95,7 @@ class Runner:
                 install(self.progress)
                 self._made.add(install)
 
-    def _run(self, part: Part, seconds: float | None, result: Result) -> None:
+    def _run(self, part: Part, result: Result) -> None:
         LOGS.mkdir(parents=True, exist_ok=True)
         report, log = LOGS / f"{part.name}.xml", LOGS / f"{part.name}.log"
         report.unlink(missing_ok=True)
@@ -111,21 +104,17 @@ class Runner:
                         f"--limit={limit}", *part.paths())
         if self.pattern:
             words += ["-k", self.pattern]
-        if seconds is not None:
-            words.append(f"--seconds={seconds:.0f}")
         with self.progress.step(f"suite {part.name}"), log.open("wb") as output:
             code = _ended(subprocess.Popen(words, cwd=ROOT, env=_environment(part), stdout=output,
                                            stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT),
                           limit)
         lines = log.read_text(encoding="utf-8", errors="replace").splitlines()
-        result.left_out += [line.removeprefix(LEFT_OUT) for line in lines
-                            if line.startswith(LEFT_OUT)]
         result.cases += read_junit(report)
         if code is None:
             result.fail("time limit", f"ended after {part.minutes:.0f} minutes: {_end(log, lines)}")
         elif code == _NO_CASES:
             result.fail("any case", "the suite has no case")
-        elif code != (_FAILURES if result.failures else 0) or not (result.cases or result.left_out):
+        elif code != (_FAILURES if result.failures else 0) or not result.cases:
             result.fail("complete report", f"pytest ended with exit code {code}: {_end(log, lines)}")
 
 
@@ -138,7 +127,7 @@ def run_suites(suites: Sequence[Suite], runner: Runner) -> Iterator[Result]:
         if together:
             parts.sort(key=lambda part: -part.minutes)
         lanes = count_lanes() if together else 1
-        with ThreadPoolExecutor(lanes) as pool, ThreadPoolExecutor(1) as beside:
+        with process.thread_pool(lanes) as pool, process.thread_pool(1) as beside:
             running = {}
             for part in parts:
                 lane = beside if together and part.waits and _has_memory_for(lanes + 1) else pool
@@ -164,7 +153,7 @@ def _reported(runner: Runner, one_of_several: bool) -> Callable[[Part], Result]:
     suite."""
     def run(part: Part) -> Result:
         result = runner.run(part)
-        if one_of_several and (result.cases or result.left_out):
+        if one_of_several and result.cases:
             runner.progress(result.line())
             for case in result.failures:
                 runner.progress(f"{part.name}: failed: {case.name}")
@@ -174,7 +163,8 @@ def _reported(runner: Runner, one_of_several: bool) -> Callable[[Part], Result]:
 
 
 def _pytest(part: Part, *options: str) -> list[str]:
-    return [sys.executable, "-m", "pytest", f"--rootdir={ROOT}", f"--tag={part.tag}", *options]
+    selection = [f"--tag={part.tag}"] if part.program else ["-m", part.tag or "not long"]
+    return [sys.executable, "-m", "pytest", f"--rootdir={ROOT}", *selection, *options]
 
 
 def _environment(part: Part) -> dict[str, str]:

@@ -3,22 +3,92 @@ them with this process."""
 
 from __future__ import annotations
 
+import ctypes
 import os
 import signal
 import subprocess
+import sys
+import time
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from .errors import DevError
 from .paths import LOGS, ROOT
 from .progress import Progress
 
+_PR_SET_CHILD_SUBREAPER = 36
+# The time that a process gets to clean up before it is killed.
+_GRACE_SECONDS = 5
+# A process that waits for a device does not end even after SIGKILL.
+_KILL_SECONDS = 30
+
 
 def end_normally_on_sigterm() -> None:
     """After SIGTERM, the run ends as after Ctrl-C, and all that it has started ends with it. Call it
     on the main thread."""
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    def interrupt(number: int, frame: object) -> None:
+        # Before the exception, at which subprocess.run() kills its child.
+        _adopt_orphans()
+        raise KeyboardInterrupt
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, interrupt)
+
+
+def _adopt_orphans() -> None:
+    """From now on, the children of a descendant that ends stay below this process."""
+    ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def end_descendants() -> None:
+    """Ends every process below this one, also in other sessions, and waits until they are gone.
+    Afterwards no thread can start a process, so call it directly before the exit."""
+    def refuse_start(event: str, arguments: object) -> None:
+        if event == "subprocess.Popen":
+            raise SystemExit
+
+    sys.addaudithook(refuse_start)
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.SIG_IGN)
+    _adopt_orphans()
+    deadline = time.monotonic() + _GRACE_SECONDS
+    asked: set[int] = set()
+    foreign: set[int] = set()
+    while (pids := _descendants() - foreign) and time.monotonic() < deadline + _KILL_SECONDS:
+        late = time.monotonic() > deadline
+        for pid in pids if late else pids - asked:
+            try:
+                os.kill(pid, signal.SIGKILL if late else signal.SIGTERM)
+            except (ProcessLookupError, PermissionError):  # it has ended, or runs through sudo
+                foreign.add(pid)
+        asked |= pids
+        time.sleep(0.05)
+
+
+def _descendants() -> set[int]:
+    parents = {}
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with suppress(OSError):
+            state, parent = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[:2]
+            if state != b"Z":
+                parents[int(pid)] = int(parent)
+    found = [os.getpid()]
+    for ancestor in found:
+        found += [pid for pid, parent in parents.items() if parent == ancestor]
+    return set(found[1:])
+
+
+@contextmanager
+def thread_pool(threads: int) -> Iterator[ThreadPoolExecutor]:
+    """A pool that does not wait for its work when an error or a signal ends the block."""
+    pool = ThreadPoolExecutor(threads)
+    try:
+        yield pool
+    finally:
+        pool.shutdown(wait=False, cancel_futures=True)
 
 
 def environment() -> dict[str, str]:

@@ -17,10 +17,16 @@ class Progress:
     def __init__(self) -> None:
         self._begin = self._printed = time.monotonic()
         self._latest = ""
+        self._silent = False
 
     def __call__(self, text: str) -> None:
         self._printed = time.monotonic()
-        print(f"[{self._printed - self._begin:6.1f} s] {text}", file=sys.stderr, flush=True)
+        if not self._silent:
+            print(f"[{self._printed - self._begin:6.1f} s] {text}", file=sys.stderr, flush=True)
+
+    def silence(self) -> None:
+        """Prints nothing more: work that is being ended would only report that as failures."""
+        self._silent = True
 
     def status(self, text: str) -> None:
         """Sets the text that a step prints instead of its label. Prints nothing now."""

@@ -1,33 +1,28 @@
-"""The plugin of `./dev test` for pytest: Catch2 programs and fuzzers as test cases, a time after
-which no test case starts, and failures for skipped test cases."""
+"""The plugin of `./dev test` for pytest: Catch2 programs and fuzzers as test cases, the time limit
+of a suite, and failures for skipped test cases."""
 
 from __future__ import annotations
 
-import math
 import os
 import signal
 import subprocess
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from . import catch2
+from . import catch2, process
 from .paths import BUILD, CACHE, ROOT
-from .results import LEFT_OUT, case_name
+from .results import case_name
 
 _FUZZ_SECONDS = 20
 _FINDINGS = CACHE / "fuzz"
-_started = time.monotonic()
 _ended = False
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("lvmd")
-    group.addoption("--seconds", type=float, default=math.inf, metavar="N",
-                    help="start no test case after N seconds; name those that are left out")
     group.addoption("--limit", type=float, default=3600.0, metavar="N",
                     help="seconds that one Catch2 program may take")
     group.addoption("--tag", default="", metavar="TAG",
@@ -36,6 +31,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_sessionstart() -> None:
     signal.signal(signal.SIGUSR1, _end)
+    process.end_normally_on_sigterm()
 
 
 def _end(number: int, frame: object) -> None:
@@ -61,14 +57,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_runtest_protocol(item: pytest.Item) -> bool | None:
-    if _ended:
-        return True
-    over = time.monotonic() >= _started + item.config.getoption("seconds")
-    # After its run, a program has the results of all its test cases.
-    if not over or (isinstance(item, catch2.TestCase) and item.parent.cases is not None):
-        return None
-    print(f"\n{LEFT_OUT}{case_name(item.nodeid)}", flush=True)
-    return True
+    return True if _ended else None
 
 
 @pytest.hookimpl(hookwrapper=True)

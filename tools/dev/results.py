@@ -8,10 +8,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 
-LEFT_OUT = "left out: "
-"""The text that pytest prints before the name of each case that did not run for lack of time."""
-
-
 @dataclass(frozen=True)
 class Case:
     name: str
@@ -25,9 +21,6 @@ class Result:
     suite: str
     cases: list[Case] = field(default_factory=list)
     seconds: float = 0.0
-    left_out: list[str] = field(default_factory=list)
-    """Cases, or complete parts of a suite, that did not run for lack of time. They are not
-    counted."""
 
     @property
     def failures(self) -> list[Case]:
@@ -46,12 +39,10 @@ class Result:
 
     def add(self, other: Result) -> None:
         self.cases += other.cases
-        self.left_out += other.left_out
         self.seconds += other.seconds
 
     def line(self) -> str:
-        left_out = f", {len(self.left_out)} left out" if self.left_out else ""
-        return (f"{self.suite}: {self.passed} passed, {len(self.failures)} failed{left_out} "
+        return (f"{self.suite}: {self.passed} passed, {len(self.failures)} failed "
                 f"({self.seconds:.1f} s)")
 
 

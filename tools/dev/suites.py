@@ -27,15 +27,15 @@ class Part:
     """Package groups of `./dev setup`. With `build`, the project is first built and installed into
     a folder; with `vm`, so are the other programs of the VM."""
     without: tuple[str, ...] = ()
-    """Files that the patterns match and that belong to another part."""
+    """Patterns of files that belong to another part."""
     needs: tuple[str, ...] = ()
     """Go programs that the cases use."""
     program: str = ""
     """Instead of files: a Catch2 program below the build directory. With the group `vm` it runs in
     a VM, where it is installed."""
     tag: str = ""
-    """Runs only the program's test cases that have this tag; without a tag, those that are not
-    hidden."""
+    """Runs only the cases that have this tag of Catch2 or this marker of pytest. Without it, runs
+    those that are neither hidden nor marked `long`."""
     variant: Variant = GCC
     node: bool = False
     """Its VM is the node of a cluster (`tools/vm/cluster`)."""
@@ -53,10 +53,14 @@ class Part:
             if "vm" in self.groups and not listing:
                 path = INSTALL_TREE / "usr/lib/lvmd/tests" / path.name
             return [str(path.relative_to(ROOT))]
-        found = {str(path.relative_to(ROOT)) for pattern in self.files for path in ROOT.glob(pattern)}
-        if not found - set(self.without):
+        found = _matches(self.files) - _matches(self.without)
+        if not found:
             raise DevError(f"part {self.name}: there is no {' or '.join(self.files)}")
-        return sorted(found - set(self.without))
+        return sorted(found)
+
+
+def _matches(patterns: tuple[str, ...]) -> set[str]:
+    return {str(path.relative_to(ROOT)) for pattern in patterns for path in ROOT.glob(pattern)}
 
 
 @dataclass(frozen=True)
@@ -83,9 +87,8 @@ _CLUSTER = (*_KUBERNETES, "kube-controller-manager", "kube-scheduler", "kubelet"
 _UNIT, _RPC, _SYSTEM, _EXTERNAL = (
     "tests/unit/unit-tests", "tests/rpc/rpc-tests", "tests/system/system-tests",
     "tests/system/external-tests")
-# Their cases wait for time limits: disks and processes that hang, connections without a response.
+# Their cases wait for time limits: disks and processes that hang.
 _ISOLATION = ("tests/system/test_isolation.py",)
-_CONNECTIONS = ("tests/e2e/test_connections.py",)
 _SANITY = ("tests/cluster/test_sanity.py",)
 # Files that take about half of the time of their suite; all other files are the second half.
 _TRANSFERS = ("tests/system/test_transfers.py",)
@@ -115,24 +118,32 @@ SUITES = (
         Part("system-vm", ("tools/vm/test_machine.py",), 10, ("vm",), waits=True),
         Part("system", program=_SYSTEM, minutes=60, groups=_VM),
         Part("system-external", program=_EXTERNAL, minutes=20, groups=_VM, waits=True),
-        Part("system-transfers", _TRANSFERS, 50, _VM, needs=_STORES),
-        Part("system-node", ("tests/system/test_*.py",), 25, _VM,
+        Part("system-transfers", _TRANSFERS, 30, _VM, needs=_STORES),
+        Part("system-node", ("tests/system/test_*.py",), 50, _VM,
              without=(*_TRANSFERS, *_ISOLATION)),
         Part("system-isolation", _ISOLATION, 15, _VM, waits=True),
     ), side_by_side=True),
     Suite("e2e", (
         Part("e2e-first", _E2E_FIRST, 30, _E2E, needs=_KUBERNETES, processors=1),
         Part("e2e-second", ("tests/e2e/test_*.py",), 28, _E2E, needs=_KUBERNETES,
-             without=(*_E2E_FIRST, *_CONNECTIONS), processors=1),
-        Part("e2e-connections", _CONNECTIONS, 10, _E2E, needs=_KUBERNETES, waits=True,
-             processors=1),
+             without=_E2E_FIRST, processors=1),
     ), side_by_side=True),
     CLUSTER,
 )
 
+_LONG_TRANSFERS = ("tests/system/long_transfer*.py", "tests/system/long_stores.py")
+_LONG_RECOVERY = ("tests/system/long_recovery.py",)
+
 LONG = Suite("long", (
-    Part("long-node", ("tools/vm/long_*.py", "tests/system/long_*.py", "tests/torture/long_*.py"),
-         150, _VM, needs=_STORES),
+    Part("long-node", ("tools/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
+         needs=_STORES, without=(*_LONG_TRANSFERS, *_LONG_RECOVERY)),
+    Part("long-recovery", _LONG_RECOVERY, 90, _VM),
+    Part("long-transfers", _LONG_TRANSFERS, 240, _VM, needs=_STORES),
+    Part("long-torture", ("tests/torture/long_*.py",), 90, _VM),
+    Part("long-node-variations", ("tests/system/test_*.py",), 60, _VM, needs=_STORES, tag="long"),
+    Part("long-e2e-variations", ("tests/e2e/test_*.py",), 40, _E2E, needs=_KUBERNETES, tag="long"),
+    Part("long-cluster-variations", ("tests/cluster/test_*.py",), 40, _E2E, needs=_CLUSTER,
+         node=True, tag="long"),
     Part("long-e2e", ("tests/e2e/long_*.py",), 30, _E2E, needs=_KUBERNETES),
     Part("long-cluster", tuple(
         f"tests/cluster/long_{name}.py" for name in ("kills", "many", "reboot")), 60, _E2E,
@@ -157,7 +168,7 @@ LONG = Suite("long", (
     Part("tsan-reconciler", program=_UNIT, minutes=15, groups=_BUILD, tag="reconciler",
          variant=THREAD),
     Part("tsan-rpc", program=_RPC, minutes=20, groups=_BUILD, variant=THREAD),
-    Part("long-system", program=_SYSTEM, minutes=45, groups=_VM, tag="long"),
+    Part("long-system", program=_SYSTEM, minutes=120, groups=_VM, tag="long"),
     Part("long-differential", ("tests/differential/test_differential.py",), 25, _E2E,
          needs=("topolvm-lvmd",)),
     Part("long-external-storage", ("tests/cluster/long_external_storage.py",), 75, _E2E,
@@ -165,3 +176,5 @@ LONG = Suite("long", (
 ))
 
 ALL = (*SUITES, LONG)
+DEFAULT = ("lint", "unit", "lint-built", "rpc", "system")
+"""The suites of `./dev test` without options. They need no Kubernetes."""

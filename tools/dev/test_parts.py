@@ -3,9 +3,11 @@ error."""
 
 from __future__ import annotations
 
+import os
+import subprocess
+import sys
 import tempfile
 import threading
-import time
 import unittest
 from collections.abc import Callable
 from pathlib import Path
@@ -81,12 +83,12 @@ class SideBySide(unittest.TestCase):
 class PytestCase(unittest.TestCase):
     """Runs pytest on an example."""
 
-    def run_part(self, text: str, until: float | None = None, **fields: object) -> Result:
+    def run_part(self, text: str, **fields: object) -> Result:
         BUILD.mkdir(exist_ok=True)
         with tempfile.TemporaryDirectory(dir=BUILD) as folder:
             file = Path(folder) / "test_example.py"
             file.write_text(text)
-            runner = parts.Runner(_Quiet(), until=until)
+            runner = parts.Runner(_Quiet())
             part = Part("parts-example", (str(file.relative_to(ROOT)),), **fields)  # type: ignore[arg-type]
             with mock.patch.object(Progress, "__call__"):
                 return runner.run(part)
@@ -119,34 +121,54 @@ class Counting(PytestCase):
 
     def test_a_case_that_hangs_fails_and_the_next_one_runs(self) -> None:
         with mock.patch.object(parts, "_CASE_SECONDS", 1):
-            result = self.run_part("import time\ndef test_a(): time.sleep(60)\ndef test_b(): pass\n")
+            result = self.run_part("import pytest, signal\ndef test_a(): signal.pause()\n"
+                                   "@pytest.mark.timeout(0)\ndef test_b(): pass\n")
         self.assertEqual(result.passed, 1)
         self.assertIn("Timeout", self.problems(result)["test_example.test_a"])
 
     def test_a_part_that_takes_too_long_is_ended_and_reported(self) -> None:
-        with mock.patch.object(parts, "_GRACE_SECONDS", 1):
-            result = self.run_part("import time\ndef test_a(): pass\ndef test_b(): time.sleep(60)\n"
-                                   "def test_c(): pass\n", minutes=0.02)
+        begun = Path(self.enterContext(tempfile.TemporaryDirectory())) / "begun"
+        os.mkfifo(begun)
+        ended = parts._ended
+
+        def expire_during_second_case(child: subprocess.Popen[bytes], limit: float) -> int | None:
+            begun.read_bytes()
+            return ended(child, -parts._GRACE_SECONDS)
+
+        with mock.patch.object(parts, "_ended", expire_during_second_case):
+            result = self.run_part(
+                "import time\ndef test_a(): pass\n"
+                f"def test_b():\n  open('{begun}', 'w').close()\n  while True: time.sleep(0.1)\n"
+                "def test_c(): pass\n")
         found = self.problems(result)
         self.assertIn("exceeded its time limit", found["test_example.test_b"])
         self.assertIn("time limit", found)
         self.assertEqual(result.passed, 1)
 
+    def test_a_case_that_is_marked_long_runs_only_in_a_part_for_it(self) -> None:
+        text = "import pytest\ndef test_a(): pass\n@pytest.mark.long\ndef test_b(): pass\n"
+        for tag, name in (("", "test_example.test_a"), ("long", "test_example.test_b")):
+            self.assertEqual([case.name for case in self.run_part(text, tag=tag).cases], [name])
 
-class Time(PytestCase):
-    """Cases that a time limit leaves out are listed and not counted."""
 
-    def test_all_run_while_there_is_time(self) -> None:
-        result = self.run_part("def test_a(): pass\n", until=time.monotonic() + 600)
-        self.assertEqual((result.passed, result.left_out), (1, []))
-
-    def test_none_begins_when_it_is_over(self) -> None:
-        result = self.run_part("import time\ndef test_a(): time.sleep(3)\ndef test_b(): pass\n",
-                               until=time.monotonic() + 2)
-        self.assertEqual((result.passed, result.left_out), (1, ["test_example.test_b"]))
-        self.assertEqual(result.failures, [])
-
-    def test_a_suite_that_comes_too_late_is_left_out(self) -> None:
-        result = self.run_part("def test_a(): pass\n", until=0)
-        self.assertEqual((result.cases, result.left_out), ([], ["parts-example"]))
-        self.assertIn("1 left out", result.line())
+class Termination(unittest.TestCase):
+    def test_sigterm_ends_a_process_that_ignores_it_in_another_session(self) -> None:
+        BUILD.mkdir(exist_ok=True)
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory(dir=BUILD)))
+        os.mkfifo(directory / "alive")
+        (directory / "test_example.py").write_text(
+            "import subprocess\ndef test_a():\n  subprocess.Popen("
+            f"'trap \"\" TERM; exec sleep 600 >{directory}/alive', shell=True, "
+            "start_new_session=True).wait()\n")
+        dev = subprocess.Popen([sys.executable, "-c", f"""
+from tools.dev import process, suites
+process._GRACE_SECONDS = 0.5
+part = suites.Part("parts-example", ("{directory.relative_to(ROOT)}/test_example.py",))
+suites.ALL = (suites.Suite("example", (part, part)),)
+import tools.dev.__main__
+""", "test", "--suite", "example"], cwd=ROOT)
+        with (directory / "alive").open("rb") as alive:
+            dev.terminate()
+            self.assertEqual(dev.wait(), 130)
+            os.set_blocking(alive.fileno(), False)
+            self.assertEqual(alive.read(), b"", "the process still has the pipe open")

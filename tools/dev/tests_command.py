@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import argparse
 import threading
-import time
 from collections.abc import Sequence
+from dataclasses import replace
 
 from . import packages
 from .errors import DevError
@@ -13,7 +13,7 @@ from .parts import Runner, run_suites
 from .paths import LOGS
 from .progress import Progress
 from .results import Result, total
-from .suites import ALL, LONG, SUITES, Suite
+from .suites import ALL, DEFAULT, LONG, Suite
 
 
 def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
@@ -26,15 +26,14 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "exit code is 0 only if nothing failed.",
     )
     parser.add_argument("--suite", action="append", metavar="NAME", default=[],
-                        help=f"run only this suite; may be repeated. Suites: {names}")
+                        help=f"run only this suite or this part of one; may be repeated. Default: "
+                        f"{', '.join(DEFAULT)}. Suites: {names}. Parts of {LONG.name}: "
+                        + ", ".join(part.name for part in LONG.parts))
     parser.add_argument("-k", dest="pattern", default="", metavar="EXPR",
                         help="run only cases whose name contains EXPR, or that match it: pytest's "
                         "expressions, such as 'transfer and not kill'")
     parser.add_argument("--all", action="store_true",
-                        help=f"also run the suite {LONG.name}, which takes hours")
-    parser.add_argument("--minutes", type=float, metavar="N",
-                        help="start no case after N minutes, and print the number of cases that "
-                        "did not run")
+                        help=f"run every suite, including {LONG.name}, which takes hours")
     parser.add_argument("--list", action="store_true", help="only print the names of the cases")
     parser.set_defaults(run=run)
 
@@ -43,8 +42,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     everything = arguments.all or (arguments.list and not arguments.suite)
     suites = list(ALL) if everything else named(arguments.suite)
     packages.ensure(*sorted({group for suite in suites for group in suite.groups}))
-    until = None if arguments.minutes is None else time.monotonic() + arguments.minutes * 60
-    runner = Runner(progress, arguments.pattern, until)
+    runner = Runner(progress, arguments.pattern)
     if arguments.list:
         return _list(suites, runner)
     if not arguments.pattern:  # it may select no case of a part
@@ -53,7 +51,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     for result in run_suites(suites, runner):
         report(result)
         results.append(result)
-    if not any(result.cases or result.left_out for result in results):
+    if not any(result.cases for result in results):
         results.append(Result("test"))
         results[-1].fail("any case", f"no case matches '{arguments.pattern}'")
         report(results[-1])
@@ -61,12 +59,15 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
 
 
 def named(names: Sequence[str]) -> list[Suite]:
-    """The suites with these names. Without names, the default suites of `./dev test`."""
+    """The suites or parts with these names. Without names, the default suites."""
     suites = {suite.name: suite for suite in ALL}
+    for suite in ALL:
+        for part in suite.parts:
+            suites.setdefault(part.name, replace(suite, name=part.name, parts=(part,)))
     unknown = [name for name in names if name not in suites]
     if unknown:
         raise DevError(f"there is no suite '{unknown[0]}'; the suites are: {', '.join(suites)}")
-    return [suites[name] for name in names] or list(SUITES)
+    return [suites[name] for name in names or DEFAULT]
 
 
 def report(result: Result) -> None:

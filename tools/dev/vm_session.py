@@ -11,26 +11,31 @@ from tools import vm
 from tools.go import build as go_tools
 from tools.vm import cluster
 
-from . import build, packages
+from . import build, packages, process
+from .build import Tree
 from .errors import DevError
 from .paths import CACHE
 from .progress import Progress
 
-# Other programs of the VM, with their folders. restic is in the folder where lvmd expects it.
-_PROGRAMS = {"grpcurl": "usr/local/bin", "restic": "usr/bin"}
+# The Go programs of the VM. restic is where lvmd expects it.
+_PROGRAMS = {"grpcurl": "/usr/local/bin/grpcurl", "restic": "/usr/bin/restic"}
 _ERRORS = (vm.AgentError, vm.BuildError, vm.QemuError, vm.CommandFailed)
 
 
 @contextmanager
-def installed_vm(progress: Progress, share: Path | None = None) -> Iterator[vm.Machine]:
-    """A machine restored from the snapshot. Makes the build and the snapshot if necessary.
+def installed_vm(progress: Progress, share: Path | None = None,
+                 tree: Tree = Tree()) -> Iterator[vm.Machine]:
+    """A machine with the files of `tree`, restored from the snapshot. `share` is readable at /mnt.
 
-    grpcurl and restic are on its PATH, and `share` is readable at /mnt.
+    Makes the snapshot while the compiler runs.
     """
-    tree = install_tree(progress)
-    saved = snapshot(progress)
+    packages.ensure(*tree.variant.groups, "vm", "e2e")
+    with process.thread_pool(1) as meanwhile:
+        saving = meanwhile.submit(snapshot, progress)
+        installed = install_tree(progress, tree)
+        saved = saving.result()
     try:
-        with vm.Machine(saved, build_tree=tree, share=share, progress=progress) as machine:
+        with vm.Machine(saved, build_tree=installed, share=share, progress=progress) as machine:
             yield machine
     except _ERRORS as error:
         raise DevError(f"the test VM: {error}") from error
@@ -64,12 +69,12 @@ def prepare_programs(progress: Progress) -> None:
         go_program(name, progress)
 
 
-def install_tree(progress: Progress) -> Path:
-    """The tree that `meson install` makes, with the programs that a host gets from other
-    sources."""
-    tree = build.install_tree(progress)
+def install_tree(progress: Progress, tree: Tree = Tree()) -> Path:
+    """As `build.install_tree`, with the programs that a host gets from other sources."""
+    path = build.install_tree(progress, tree)
     for name, place in _PROGRAMS.items():
-        folder = tree / place
-        folder.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(go_program(name, progress), folder)
-    return tree
+        if tree.has(place):
+            installed = path / place.lstrip("/")
+            installed.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(go_program(name, progress), installed)
+    return path

@@ -26,12 +26,12 @@ constexpr std::uint64_t kGoSetgid = 1U << 22U;
 constexpr std::uint64_t kGoSticky = 1U << 20U;
 
 template <typename Number>
-Number number_of(const Json& object, const char* name) {
+Number number_in_node(const Json& object, const char* name) {
   const auto found = object.find(name);
   return found != object.end() && found->is_number_integer() ? found->get<Number>() : Number{};
 }
 
-std::string text_of(const Json& object, const char* name) {
+std::string text_in_node(const Json& object, const char* name) {
   const auto found = object.find(name);
   return found != object.end() && found->is_string() ? found->get<std::string>() : std::string{};
 }
@@ -112,17 +112,18 @@ std::optional<FileNode> parse_node(std::string_view line) {
   const Json object = Json::parse(line, nullptr, /*allow_exceptions=*/false);
   if (!object.is_object()) return std::nullopt;
   // Newer versions of restic also write "message_type".
-  if (text_of(object, "struct_type") != "node" && text_of(object, "message_type") != "node")
+  if (text_in_node(object, "struct_type") != "node" &&
+      text_in_node(object, "message_type") != "node")
     return std::nullopt;
-  FileNode node{.path = text_of(object, "path"),
-                .mode = mode_of(number_of<std::uint64_t>(object, "mode")),
-                .uid = number_of<std::uint32_t>(object, "uid"),
-                .gid = number_of<std::uint32_t>(object, "gid")};
-  const std::string type = text_of(object, "type");
+  FileNode node{.path = text_in_node(object, "path"),
+                .mode = mode_of(number_in_node<std::uint64_t>(object, "mode")),
+                .uid = number_in_node<std::uint32_t>(object, "uid"),
+                .gid = number_in_node<std::uint32_t>(object, "gid")};
+  const std::string type = text_in_node(object, "type");
   for (const auto& [name, bits] : kTypes)
     if (type == name) node.type = bits;
-  if (node.type == S_IFREG) node.size = number_of<std::uint64_t>(object, "size");
-  const auto time = parse_time(text_of(object, "mtime"));
+  if (node.type == S_IFREG) node.size = number_in_node<std::uint64_t>(object, "size");
+  const auto time = parse_time(text_in_node(object, "mtime"));
   if (node.path.empty() || !time) return std::nullopt;
   node.mtime_seconds = time->seconds;
   node.mtime_nanoseconds = time->nanoseconds;
