@@ -24,6 +24,7 @@ class KilledActivations(RecoveryCase):
             self.node.shell("systemctl reset-failed; systemctl restart lvmd.service")
             self.await_recovery()
             self.create("new", device_class, lvcreate_option_class=layout)
+            self.assertIn(layout or "thin", self.node.shell("lvs -o segtype vg_n/new"))
             self.remove("new", device_class)
             self.assertEqual(self.devices_of("new"), "")
             self.assertNotIn("new", self.node.shell("lvs -a -o name vg_n"))
@@ -47,3 +48,8 @@ class KilledActivations(RecoveryCase):
     def test_a_mirror(self) -> None:
         """[P-INTENT-6, P-INTENT-8]"""
         self.kill_at_each_step("thick", "mirror")
+
+    def test_a_cached_volume(self) -> None:
+        """[P-INTENT-6, P-INTENT-8]"""
+        self.kill_at_each_step("thick", "writecache",
+                               "lvs vg_n/fast || lvcreate -y -an -Zn -L 32M -n fast vg_n")

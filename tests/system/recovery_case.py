@@ -11,7 +11,7 @@ MIB = 1 << 20
 WORKER = "$(pgrep -fo '^/usr/lib/lvmd/lvmd-worker vg_n')"
 _GROUP = """
 set -e
-modprobe -a dm-raid raid1 dm-mirror
+modprobe -a dm-raid raid1 dm-mirror dm-writecache
 vgcreate -q vg_n /dev/disk/by-id/virtio-data{0,1,2}
 lvcreate -q -y --type thin-pool -L 128M -n pool vg_n
 mkdir -p /etc/topolvm /run/case
@@ -26,6 +26,7 @@ device-classes:
     thin-pool: {name: pool, overprovision-ratio: 2.0}
 lvcreate-option-classes:
   - {name: raid, options: [--type=raid1, -m1]}
+  - {name: writecache, options: [--type=writecache, --cachevol=fast]}
   - {name: mirror, options: [--type=mirror, -m1]}
 """
 

@@ -14,6 +14,8 @@
 #include "lvmd/base/reason.hpp"
 #include "lvmd/devmapper/resume.hpp"
 #include "lvmd/lvm/vg_lock.hpp"
+#include "lvmd/model/layout.hpp"
+#include "lvmd/model/lvcreate_arguments.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
 #include "lvmd/volumes/worker/device_checks.hpp"
 #include "lvmd/volumes/worker/kernel_state.hpp"
@@ -90,6 +92,22 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
   return removed;
 }
 
+// LVM builds these layouts in several commits. It attaches a cache last; for a RAID volume or a
+// mirror, the metadata does not show whether the last commit was made.
+bool may_be_half_built(const model::LogicalVolume& lv, const model::Ownership& ownership,
+                       const model::ClassCatalog& catalog) {
+  if (lv.segment_type.starts_with("raid") || lv.segment_type == "mirror") return true;
+  const auto device_class =
+      std::ranges::find(catalog.device_classes, ownership.device_class, &model::DeviceClass::name);
+  if (device_class == catalog.device_classes.end() || lv.segment_type.contains("cache"))
+    return false;
+  const auto arguments =
+      model::lvcreate_arguments(*device_class, catalog.find_option_class(ownership.option_class));
+  return std::ranges::any_of(model::parse_lvcreate_arguments(arguments), [](const auto& argument) {
+    return argument.option.starts_with("cache");
+  });
+}
+
 // Removes a new volume that no client has received.
 Result<Progress> discard(const model::VolumeGroup& group, const model::LogicalVolume& lv,
                          const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
@@ -102,10 +120,6 @@ Result<Progress> discard(const model::VolumeGroup& group, const model::LogicalVo
 // sent, LVM cannot activate the volume, and only lvremove or the next lvcreate sends the message.
 Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalVolume& lv,
                           const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
-  // LVM builds RAID volumes and mirrors in several commits, and the metadata does not show whether
-  // the last one was made.
-  if (lv.segment_type.starts_with("raid") || lv.segment_type == "mirror")
-    return discard(group, lv, intent, reader, executor);
   if (const auto next = next_step(group, lv, intent)) {
     auto done = run(executor, *next);
     if (done || done.error().reason != reason::kLvmFailed) return done;
@@ -119,7 +133,8 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
   return settled_if(make_ready(lv, intent, executor));
 }
 
-Result<Progress> step(const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
+Result<Progress> step(const Intent& intent, const model::ClassCatalog& catalog, GroupReader& reader,
+                      LvmExecutor& executor) {
   const model::VgState state = reader.read();
   if (!state.group) return std::unexpected(state.group.error());
   const model::VolumeGroup& group = *state.group;
@@ -140,6 +155,8 @@ Result<Progress> step(const Intent& intent, GroupReader& reader, LvmExecutor& ex
   switch (intent.kind) {
     case Intent::Kind::kCreate:
     case Intent::Kind::kSnapshot:
+      if (may_be_half_built(*lv, intent.ownership, catalog))
+        return discard(group, *lv, intent, reader, executor);
       return complete(group, *lv, intent, reader, executor);
     case Intent::Kind::kResize:
       return load_size(*lv, executor);
@@ -183,9 +200,10 @@ bool resume_interrupted(const std::string& volume_group, const std::vector<Inten
   return true;
 }
 
-Status settle(const Intent& intent, GroupReader& group, LvmExecutor& executor) {
+Status settle(const Intent& intent, const model::ClassCatalog& catalog, GroupReader& group,
+              LvmExecutor& executor) {
   for (int count = 0; count < kMostSteps; ++count) {
-    const auto progress = step(intent, group, executor);
+    const auto progress = step(intent, catalog, group, executor);
     if (!progress) return std::unexpected(progress.error());
     if (*progress == Progress::kSettled) return {};
   }
@@ -251,7 +269,7 @@ void Recovery::finish_intents() {
           file, executor_.path(volume), record.error().message);
       continue;
     }
-    Status done = settle(*record, group_, executor_);
+    Status done = settle(*record, catalog_, group_, executor_);
     if (done) done = intents_.end(volume);
     if (done)
       log::notice(fmt::format("recovered the incomplete {} of {}", to_string(record->kind),
