@@ -133,6 +133,10 @@ lvm::LvmCommand activate_command(const std::string& path) {
   return lvm::LvmCommand{"lvchange"}.flag("-y").option("-a", "y").operand(path);
 }
 
+lvm::LvmCommand deactivate_command(const std::string& path) {
+  return lvm::LvmCommand{"lvchange"}.option("-a", "n").operand(path);
+}
+
 lvm::LvmCommand refresh_command(const std::string& path) {
   return lvm::LvmCommand{"lvchange"}.flag("--refresh").operand(path);
 }

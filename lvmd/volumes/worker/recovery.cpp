@@ -92,25 +92,38 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
   return removed;
 }
 
+// The options about caches, with their values, with which the volume of `ownership` is created.
+std::map<std::string, std::string> cache_options(const model::Ownership& ownership,
+                                                 const model::ClassCatalog& catalog) {
+  const auto device_class =
+      std::ranges::find(catalog.device_classes, ownership.device_class, &model::DeviceClass::name);
+  if (device_class == catalog.device_classes.end()) return {};
+  const auto arguments =
+      model::lvcreate_arguments(*device_class, catalog.find_option_class(ownership.option_class));
+  std::map<std::string, std::string> options;
+  for (const model::LvcreateArgument& argument : model::parse_lvcreate_arguments(arguments))
+    if (argument.option.starts_with("cache")) options.emplace(argument.option, argument.value);
+  return options;
+}
+
 // LVM builds these layouts in several commits. It attaches a cache last; for a RAID volume or a
 // mirror, the metadata does not show whether the last commit was made.
 bool may_be_half_built(const model::LogicalVolume& lv, const model::Ownership& ownership,
                        const model::ClassCatalog& catalog) {
   if (lv.segment_type.starts_with("raid") || lv.segment_type == "mirror") return true;
-  const auto device_class =
-      std::ranges::find(catalog.device_classes, ownership.device_class, &model::DeviceClass::name);
-  if (device_class == catalog.device_classes.end() || lv.segment_type.contains("cache"))
-    return false;
-  const auto arguments =
-      model::lvcreate_arguments(*device_class, catalog.find_option_class(ownership.option_class));
-  return std::ranges::any_of(model::parse_lvcreate_arguments(arguments), [](const auto& argument) {
-    return argument.option.starts_with("cache");
-  });
+  return !lv.segment_type.contains("cache") && !cache_options(ownership, catalog).empty();
 }
 
 // Removes a new volume that no client has received.
 Result<Progress> discard(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                         const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
+                         const Intent& intent, const model::ClassCatalog& catalog,
+                         GroupReader& reader, LvmExecutor& executor) {
+  // LVM activates the volume of --cachevol to wipe it, and only attaches an inactive one.
+  const std::string path = cache_options(intent.ownership, catalog)["cachevol"];
+  if (const auto* const cache = group.find(path.substr(path.rfind('/') + 1));
+      intent.kind == Intent::Kind::kCreate && cache != nullptr && cache->device &&
+      check_unused(group.id, *cache))
+    return run(executor, deactivate_command(executor.path(cache->name)));
   const model::LogicalVolume* const part = find_unattached_part(group, lv);
   return remove(group, part != nullptr ? *part : lv, intent, reader, executor);
 }
@@ -156,14 +169,14 @@ Result<Progress> step(const Intent& intent, const model::ClassCatalog& catalog, 
     case Intent::Kind::kCreate:
     case Intent::Kind::kSnapshot:
       if (may_be_half_built(*lv, intent.ownership, catalog))
-        return discard(group, *lv, intent, reader, executor);
+        return discard(group, *lv, intent, catalog, reader, executor);
       return complete(group, *lv, intent, reader, executor);
     case Intent::Kind::kResize:
       return load_size(*lv, executor);
     case Intent::Kind::kRemove:
       return remove(group, *lv, intent, reader, executor);
     case Intent::Kind::kUndo:
-      return discard(group, *lv, intent, reader, executor);
+      return discard(group, *lv, intent, catalog, reader, executor);
   }
   return fail(Code::kInternal, "unknown kind of intent");
 }
