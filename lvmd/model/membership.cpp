@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "lvmd/model/ownership.hpp"
+
 namespace lvmd::model {
 
 bool is_volume_of(const LogicalVolume& lv, const DeviceClass& device_class) {
@@ -16,6 +20,17 @@ bool is_volume_of(const LogicalVolume& lv, const DeviceClass& device_class) {
       return false;
   }
   return false;
+}
+
+bool is_object_uid(std::string_view name) {
+  constexpr std::string_view kForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+  return std::ranges::equal(name, kForm, [](char c, char form) {
+    return form == '-' ? c == '-' : (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
+  });
+}
+
+bool is_managed(const LogicalVolume& lv) {
+  return ownership_of(lv.tags).has_value() || is_object_uid(lv.name);
 }
 
 std::string kind_of(const LogicalVolume& lv) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
@@ -11,6 +12,14 @@ namespace lvmd::model {
 // True if the volume belongs to the class [P-CLASS-3, P-CLASS-4, P-CLASS-5]. The volume is in the
 // class's volume group.
 [[nodiscard]] bool is_volume_of(const LogicalVolume& lv, const DeviceClass& device_class);
+
+// True for a UUID in lower case. TopoLVM and lvmd-reconciler name a volume by the UID of its
+// LogicalVolume object, which has this form.
+[[nodiscard]] bool is_object_uid(std::string_view name);
+
+// True if lvmd or TopoLVM created the volume: it has lvmd's tags, or an object's UID as its name.
+// Its bytes belong to a tenant. Every other LV belongs to the host.
+[[nodiscard]] bool is_managed(const LogicalVolume& lv);
 
 // A description for error messages: "a thin pool", "a thin volume of pool p0", ...
 [[nodiscard]] std::string kind_of(const LogicalVolume& lv);

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -21,14 +20,6 @@ namespace {
 
 constexpr std::string_view kField = "volume_id";
 
-// TopoLVM names a volume by the UID of its LogicalVolume, which the API server forms as a UUID.
-bool is_object_uid(std::string_view name) {
-  constexpr std::string_view kForm = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
-  return std::ranges::equal(name, kForm, [](char c, char form) {
-    return form == '-' ? c == '-' : (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
-  });
-}
-
 // The groups may have volumes for other purposes, such as the root of the host.
 Status check_usable(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
   const auto refused = [&](std::string_view what) {
@@ -39,7 +30,7 @@ Status check_usable(const model::VolumeGroup& group, const model::LogicalVolume&
   };
   if (lv.role == model::LvRole::kThinPool || lv.role == model::LvRole::kInternal)
     return refused(model::kind_of(lv));
-  if (!model::ownership_of(lv.tags) && !is_object_uid(lv.name))
+  if (!model::is_managed(lv))
     return refused(
         "not a volume that lvmd or TopoLVM created: its tags and its name do not say so");
   return {};
