@@ -77,7 +77,7 @@ TEST_CASE("two devices with one PV id are told apart from a state [P-STATE-1]",
   must("losetup -d " + copy + "; rm /run/loops/twin");
 }
 
-TEST_CASE("a group for a lock daemon is unavailable [P-STATE-1]", "[system][layouts]") {
+TEST_CASE("a group for a lock daemon is unavailable [P-STATE-1]", "[.][long][layouts]") {
   const LoopGroup group{"vgd_shared", 1};
   state::VgReader reader{group.name(), "/usr/sbin/lvm"};
   const model::VgAccess access = group.access();

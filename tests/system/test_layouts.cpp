@@ -162,7 +162,7 @@ TEST_CASE("thin volumes read the same as in LVM's report [P-LIST-3]", "[system][
                         "lvcreate -q -y -s -k n -n child VG/thin", "lvremove -q -f VG/thin"});
 }
 
-TEST_CASE("a pool without space reads the same as in LVM's report", "[system][layouts]") {
+TEST_CASE("a pool without space reads the same as in LVM's report", "[.][long][layouts]") {
   const LoopGroup group{"vgd_full", 1};
   compare_after(
       group,
@@ -262,7 +262,7 @@ TEST_CASE("a disk that was away while the group changed is out of step, not the 
   compare_after(group, {"vgchange -q --metadatacopies 1 VG"});
 }
 
-TEST_CASE("a text that wraps around in its area is whole", "[system][layouts]") {
+TEST_CASE("a text that wraps around in its area is whole", "[.][long][layouts]") {
   const LoopGroup group{"vgd_wrap", 1};
   const auto is_wrapped = [&group] {
     const auto scan = metadata::scan_devices(group.access().devices);
