@@ -8,6 +8,8 @@
 #include "lvmd/csi/storage_health.hpp"
 #include "lvmd/csi/volume_health.hpp"
 #include "lvmd/csi/volume_stats.hpp"
+#include "lvmd/model/ownership.hpp"
+#include "lvmd/mounts/service/content_record.hpp"
 #include "lvmd/server/rpc_edge.hpp"
 #include "lvmd/volumes/service/volume_device.hpp"
 
@@ -67,7 +69,7 @@ Result<std::optional<volumes::HandledVolume>> NodeService::find_volume(NodeCall&
   auto volume = volumes::volume_by_handle(*backend_.catalog(), backend_.read_model(), call.volume);
   if (!volume) return std::unexpected(volume.error());
   if (call.job.has_stage() || call.job.has_publish())
-    if (auto whole = volumes::check_restored(*volume->volume); !whole)
+    if (auto whole = model::check_restored("volume_id", *volume->volume); !whole)
       return std::unexpected(whole.error());
   if (device != nullptr) {
     if (auto active = volumes::check_active(volume->device); !active)
@@ -96,17 +98,17 @@ server::UnaryReactor* NodeService::start(server::Context& context, const server:
     return server::answer(context, record, begun);
   }
   auto* const pending = new MountCall{record, std::move(fill), host_.calls()};
-  mounters_.submit(std::move(call.job),
-                   [calls = calls_, &failures = failures_, volume = call.volume, kind,
-                    answer = pending->completion()](const mounts::MountResult& result) {
-                     if (result)
-                       failures.succeeded(volume, kind);
-                     else
-                       failures.record(volume, kind, result.error());
-                     // Before the answer, after which kubelet may call again.
-                     calls->end(volume);
-                     answer(result);
-                   });
+  mounts::submit_and_record(backend_, mounters_, std::move(call.job),
+                            [calls = calls_, &failures = failures_, volume = call.volume, kind,
+                             answer = pending->completion()](const mounts::MountResult& result) {
+                              if (result)
+                                failures.succeeded(volume, kind);
+                              else
+                                failures.record(volume, kind, result.error());
+                              // Before the answer, after which kubelet may call again.
+                              calls->end(volume);
+                              answer(result);
+                            });
   return pending;
 }
 

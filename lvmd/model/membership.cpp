@@ -33,6 +33,14 @@ bool is_managed(const LogicalVolume& lv) {
   return ownership_of(lv.tags).has_value() || is_object_uid(lv.name);
 }
 
+Status check_access(Caller caller, const LogicalVolume& lv) {
+  if (caller == Caller::kRoot || is_managed(lv)) return {};
+  return fail(Code::kPermissionDenied,
+              "only root may use logical volume {}, because neither lvmd nor TopoLVM created it",
+              lv.name)
+      .because(reason::kVolumeForeign);
+}
+
 std::string kind_of(const LogicalVolume& lv) {
   switch (lv.role) {
     case LvRole::kPlain:

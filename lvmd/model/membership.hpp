@@ -1,9 +1,11 @@
 // Which volumes belong to a device class. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "lvmd/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 
@@ -20,6 +22,12 @@ namespace lvmd::model {
 // True if lvmd or TopoLVM created the volume: it has lvmd's tags, or an object's UID as its name.
 // Its bytes belong to a tenant. Every other LV belongs to the host.
 [[nodiscard]] bool is_managed(const LogicalVolume& lv);
+
+enum class Caller : std::uint8_t { kRoot, kUnprivileged };
+
+// Decides for every call whether the caller may change, mount, copy or back up the volume:
+// PermissionDenied unless the caller is root or the volume is managed [P-SOCK-9].
+[[nodiscard]] Status check_access(Caller caller, const LogicalVolume& lv);
 
 // A description for error messages: "a thin pool", "a thin volume of pool p0", ...
 [[nodiscard]] std::string kind_of(const LogicalVolume& lv);

@@ -32,6 +32,8 @@ struct MountPlace {
   std::string root;
   // The names of the folders below the root, at least one.
   std::vector<std::string> parts;
+  // If false, no part but the last may be a mount point [P-MOUNT-2].
+  bool crosses_mounts = true;
 
   friend bool operator==(const MountPlace&, const MountPlace&) = default;
 };

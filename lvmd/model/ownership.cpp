@@ -8,6 +8,7 @@
 #include <iterator>
 
 #include "lvmd/base/parse_number.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::model {
@@ -21,6 +22,8 @@ constexpr std::string_view kAccess = "access=";
 constexpr std::string_view kRestore = "restore=";
 constexpr std::string_view kRestored = "restored=";
 constexpr std::string_view kOwner = "owner=";
+constexpr std::string_view kMode = "mode=";
+constexpr std::string_view kFileSystem = "fs=";
 constexpr std::array<std::string_view, 5> kIdentity{kClass, kSize, kOption, kSource, kAccess};
 constexpr std::size_t kMaxKey = 32;
 
@@ -108,6 +111,40 @@ std::string owner_tag(std::string_view owner) {
 
 std::optional<std::string_view> owner_of(std::span<const std::string> tags) {
   return find_value(tags, kOwner);
+}
+
+std::vector<std::string> content_tags(const ContentRecord& content) {
+  std::vector<std::string> tags;
+  if (content.mode != VolumeMode::kFilesystem)
+    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kMode,
+                               content.mode == VolumeMode::kBlock ? "block" : "unknown"));
+  if (!content.fs_type.empty())
+    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kFileSystem, content.fs_type));
+  return tags;
+}
+
+ContentRecord content_of(const LogicalVolume& lv) {
+  ContentRecord content{.fs_type = std::string{find_value(lv.tags, kFileSystem).value_or("")}};
+  const auto mode = find_value(lv.tags, kMode);
+  // TopoLVM, and an administrator who takes a snapshot, set no tags.
+  const bool is_csi = is_object_uid(lv.name) || is_object_uid(lv.origin);
+  if (mode == "block")
+    content.mode = VolumeMode::kBlock;
+  else if (content.fs_type.empty() && (mode || is_csi))
+    content.mode = VolumeMode::kUnknown;
+  return content;
+}
+
+Status check_restored(std::string_view field, const LogicalVolume& lv) {
+  const auto restore = restore_begun(lv.tags);
+  if (!restore) return {};
+  return fail(Code::kUnavailable,
+              "{}: volume {} is not whole: restore {} has begun and is not completed: wait until "
+              "it is, or start it again if it has failed",
+              field, lv.name, *restore)
+      .because(reason::kRestoreUnderWay)
+      .about(field, lv.name)
+      .with(key::kTransfer, *restore);
 }
 
 std::vector<std::string> caller_tags(std::span<const std::string> tags) {

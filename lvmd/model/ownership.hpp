@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "lvmd/base/result.hpp"
+#include "lvmd/model/logical_volume.hpp"
 #include "lvmd/model/units.hpp"
 
 namespace lvmd::model {
@@ -63,6 +65,36 @@ inline constexpr std::size_t kMaxOwner = 256;
 // none.
 [[nodiscard]] std::string owner_tag(std::string_view owner);
 [[nodiscard]] std::optional<std::string_view> owner_of(std::span<const std::string> tags);
+
+enum class VolumeMode : std::uint8_t {
+  // The volume is no CSI volume, or lvmd has mounted its file system.
+  kFilesystem,
+  // A pod may have had the device, but there is no record of it.
+  kUnknown,
+  // A pod has had the device of the volume or of its source.
+  kBlock,
+};
+
+// What lvmd has recorded about the bytes of a volume. Copies inherit it [P-TAG-9].
+struct ContentRecord {
+  VolumeMode mode = VolumeMode::kFilesystem;
+  // The file system that lvmd has created or mounted last. Empty: none.
+  std::string fs_type{};
+
+  // The volume has held data, even if it looks blank now.
+  [[nodiscard]] bool was_used() const { return mode == VolumeMode::kBlock || !fs_type.empty(); }
+};
+
+inline constexpr std::string_view kModeKey = "mode";
+inline constexpr std::string_view kFileSystemKey = "fs";
+
+// The tags mode= and fs=, as far as the record needs them.
+[[nodiscard]] std::vector<std::string> content_tags(const ContentRecord& content);
+[[nodiscard]] ContentRecord content_of(const LogicalVolume& lv);
+
+// Unavailable while a restore has begun on the volume and is not completed: nothing may read it
+// [P-CSI-12]. `field` is the field of the request that names the volume.
+[[nodiscard]] Status check_restored(std::string_view field, const LogicalVolume& lv);
 
 // The tags without lvmd's private tags, in the given order.
 [[nodiscard]] std::vector<std::string> caller_tags(std::span<const std::string> tags);

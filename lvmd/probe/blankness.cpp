@@ -19,7 +19,7 @@ Result<std::optional<NotBlank>> why_not_blank(const std::string& device_path) {
     return NotBlank{.why = "it is mounted, or another program has it open exclusively",
                     .in_use = true};
   if (!fd) return fail_errno(errno, fmt::format("open {}", device_path));
-  const auto found = signatures(device_path);
+  const auto found = leading_signatures(device_path);
   if (!found) return std::unexpected(found.error());
   if (!found->empty())
     return NotBlank{.why = fmt::format("it has the signature {} at {}", found->front().type,

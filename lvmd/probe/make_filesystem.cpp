@@ -35,10 +35,11 @@ std::vector<std::string> command(const std::string& device, std::string_view typ
     arguments.insert(arguments.end(), {"-q", "-F", "-m", "0"});
     if (uuid) arguments.insert(arguments.end(), {"-U", *uuid});
   } else if (type == "xfs") {
-    arguments.emplace_back("-q");
+    // -f: extents that an expansion has added can hold an old signature.
+    arguments.insert(arguments.end(), {"-q", "-f"});
     if (uuid) arguments.insert(arguments.end(), {"-m", "uuid=" + *uuid});
   } else {
-    arguments.emplace_back("-q");
+    arguments.insert(arguments.end(), {"-q", "-f"});
     if (uuid) arguments.insert(arguments.end(), {"-U", *uuid});
   }
   arguments.push_back(device);

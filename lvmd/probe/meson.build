@@ -1,6 +1,7 @@
 probe = static_library(
   'probe',
   'blankness.cpp',
+  'journal.cpp',
   'make_filesystem.cpp',
   'run_program.cpp',
   'signatures.cpp',

@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +22,8 @@ struct Signature {
   std::string usage;
   // The offset of the magic number in bytes from the start of the device.
   std::uint64_t offset = 0;
+  // Empty if the format has none.
+  std::string uuid{};
 
   friend bool operator==(const Signature&, const Signature&) = default;
 };
@@ -32,10 +33,9 @@ struct Signature {
 // path.
 [[nodiscard]] Result<std::vector<Signature>> signatures(const std::string& device_path);
 
-// Returns the UUID of the file system in lower case, or nothing when the device has no file system
-// or a file system without a UUID. FailedPrecondition when libblkid finds several file systems.
-// Only reads. Errors contain the path.
-[[nodiscard]] Result<std::optional<std::string>> filesystem_uuid(const std::string& device_path);
+// As signatures(), but only those in the first MiB. A later one says nothing about the volume: an
+// expansion adds extents with whatever they held, and a file can look like a signature [P-MOUNT-4].
+[[nodiscard]] Result<std::vector<Signature>> leading_signatures(const std::string& device_path);
 
 // Overwrites the first MiB with zeros, so that why_not_blank() finds nothing that the extents held
 // before, and every signature, and flushes the device. Opens the device exclusively:

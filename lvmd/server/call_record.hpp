@@ -23,6 +23,9 @@ class CallRecord {
   CallRecord(std::string_view method, std::optional<PeerCredentials> peer, log::Priority success,
              Metrics& metrics);
 
+  // False also if the peer is unknown.
+  [[nodiscard]] bool is_from_root() const { return peer_ && peer_->uid == 0; }
+
   void set_volume(std::string_view name) { volume_ = name; }
   void set_volume_group(std::string_view name) { volume_group_ = name; }
   // The call's subject other than a volume. The views refer to string literals.

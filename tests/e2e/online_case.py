@@ -58,8 +58,9 @@ class SnapshotCase(OnlineCase):
         self.wait_for_size(volume, "64Mi")
         self.online.persistent_volume(name, name)
         device = f"/dev/{VOLUME_GROUP}/{uid}"
+        # With the tag that staging sets, its backups contain files.
         self.shell(f"mkfs.ext4 -q {device} && mount {device} /mnt && echo '{words}' >/mnt/file && "
-                   "umount /mnt")
+                   f"umount /mnt && lvchange -q --addtag lvmd.v1:fs=ext4 {device}")
         return volume
 
     def snapshot(self, origin: LogicalVolume) -> tuple[LogicalVolume, str]:

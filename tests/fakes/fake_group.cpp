@@ -304,13 +304,14 @@ Result<std::optional<LogicalVolume>> FakeGroup::remove_volume(
 }
 
 Result<std::optional<LogicalVolume>> FakeGroup::change_tags(const internal::ChangeTags& request) {
-  const auto device_class = usable_class(request.device_class());
+  const auto device_class =
+      request.device_class().empty() ? nullptr : usable_class(request.device_class());
   if (!device_class) return std::unexpected(device_class.error());
   LogicalVolume* const lv = find(request.name());
   if (lv == nullptr)
     return fail(Code::kNotFound, "logical volume {} is not found", request.name())
         .because(reason::kVolumeNotFound);
-  if (!belongs_to(*lv, **device_class))
+  if (*device_class != nullptr && !belongs_to(*lv, **device_class))
     return fail(Code::kFailedPrecondition, "{} is not a volume of device class {}", lv->path,
                 (*device_class)->name)
         .because(reason::kNotOfClass);

@@ -125,11 +125,12 @@ class Repetitions(RestoreCase):
         self.assert_not_blank(node.end(self.restore(name, new_id(), self.blocks)))
         self.assertEqual(node.shell(f"sha256sum /dev/vg_a/{name}"), before)
 
-    def test_a_restored_volume_that_was_blanked_is_restored_again(self) -> None:
+    def test_a_restored_volume_that_was_blanked_on_purpose_is_restored_again(self) -> None:
         """[P-XFER-21]"""
         node, name, identity = self.node, self.volume(), new_id()
         node.succeed(self.restore(name, identity))
-        node.shell(f"{_LOSE_RECORDS}; blkdiscard -f /dev/vg_a/{name}")
+        node.shell(f"{_LOSE_RECORDS}; blkdiscard -f /dev/vg_a/{name}; "
+                   f"lvchange -q --deltag lvmd.v1:fs=ext4 vg_a/{name}")
         node.succeed(self.restore(name, identity))
         self.assert_restored(name, identity)
 

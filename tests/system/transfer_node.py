@@ -77,8 +77,11 @@ def remote(store: S3Store | RestStore, name: str, port: int = 0) -> Target:
 
 
 class TransferNode(Node):
-    def __init__(self, machine: Machine) -> None:
-        super().__init__(machine, _GROUP, _CONFIG)
+    def __init__(self, machine: Machine, csi: bool = False) -> None:
+        if csi:
+            super().__init__(machine, _GROUP + "systemctl start lvmd-csi.socket", _CONFIG + "csi: {}\n")
+        else:
+            super().__init__(machine, _GROUP, _CONFIG)
         self.machine = machine
         self.trees = Trees(self)
 

@@ -24,11 +24,13 @@ class TreeCase(TransferCase):
         # btrfs can't mount a copy while the origin is mounted, because both have the same UUID.
         while_mounted = kind != "btrfs"
         with node.writer(f"{origin}/busy"):
-            node.snapshot(name, snapshot)
             if while_mounted:
+                node.snapshot(name, snapshot)
                 backup = self.back_up(snapshot, target, verify)
         if not while_mounted:
             node.unmount(name)
+            # The snapshot of a busy btrfs has a log tree, and is copied as blocks [P-XFER-26].
+            node.snapshot(name, snapshot)
             backup = self.back_up(snapshot, target, verify)
         self.assertEqual((backup["mode"], backup["fs_type"]), ("MODE_FILES", kind))
         self.assert_nothing_left(target, f"vg_a/{snapshot}")

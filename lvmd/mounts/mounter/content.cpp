@@ -34,7 +34,7 @@ Result<std::optional<probe::NotBlank>> patiently_why_not_blank(const std::string
 
 // Returns the type of the file system on the volume, or "" when the volume has no signature.
 Result<std::string> content(const OpenVolume& volume, const std::string& wanted) {
-  const auto found = probe::signatures(volume.path);
+  const auto found = probe::leading_signatures(volume.path);
   if (!found) return std::unexpected(found.error());
   std::set<std::string> types;
   for (const probe::Signature& signature : *found) types.insert(signature.type);
@@ -52,11 +52,37 @@ Result<std::string> content(const OpenVolume& volume, const std::string& wanted)
   return there;
 }
 
+// The command that repairs a file system from a copy of its superblock.
+std::string_view repair_command(std::string_view fs_type) {
+  if (fs_type == "xfs") return "xfs_repair";
+  return fs_type == "btrfs" ? "btrfs rescue super-recover" : "e2fsck";
+}
+
+Failure used_before(const OpenVolume& volume) {
+  const std::string& type = volume.content.fs_type;
+  const std::string to_format = fmt::format(
+      "To discard its data and format it on purpose, run `blkdiscard -z -l 1M {}` and `lvchange "
+      "--deltag {} {}`",
+      volume.path, fmt::join(model::content_tags(volume.content), " --deltag "), volume.name);
+  if (type.empty())
+    return fail(Code::kFailedPrecondition,
+                "volume {} was used as a raw block device, so lvmd does not format it. {}",
+                volume.name, to_format)
+        .because(reason::kVolumeNotBlank);
+  return fail(Code::kFailedPrecondition,
+              "volume {} had a file system ({}) whose superblock is gone, so lvmd does not format "
+              "it. "
+              "Repair it with `{} {}`, or restore a backup onto a new volume. {}",
+              volume.name, type, repair_command(type), volume.path, to_format)
+      .because(reason::kFileSystemDamaged);
+}
+
 }  // namespace
 
 Result<std::string> mountable_content(const OpenVolume& volume, const ContentSpec& spec) {
   const auto there = content(volume, spec.fs_type);
   if (!there || !there->empty()) return there;
+  if (volume.content.was_used()) return used_before(volume);
   if (spec.format_as.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} has no file system: set format and fs_type to create one", volume.name)

@@ -51,6 +51,14 @@ Result<UniqueFd> open_part(int parent, const std::string& name, const std::strin
   return unusable(path, is_link ? "is a symbolic link" : "is not a directory");
 }
 
+// Checks the descriptor, not the mount table, so that a concurrent mount cannot evade the check.
+Status check_not_mounted(int directory, const std::string& path) {
+  struct statx status{};
+  if (::statx(directory, "", AT_EMPTY_PATH, 0, &status) != 0) return fail_errno(errno, path);
+  if ((status.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0) return {};
+  return unusable(path, "is a mount point, and a target must not lie inside another mount");
+}
+
 }  // namespace
 
 Result<std::string> resolved_root(const std::string& root, Missing missing) {
@@ -80,6 +88,9 @@ Result<Entry> open_parent(const model::MountPlace& place, Missing missing) {
     if (!entry.name.empty()) {
       auto next = open_part(entry.parent.get(), entry.name, entry.path, missing_parent);
       if (!next) return not_there(next.error());
+      if (!place.crosses_mounts)
+        if (auto outside = check_not_mounted(next->get(), entry.path); !outside)
+          return std::unexpected(outside.error());
       entry.parent = std::move(*next);
     }
     entry.name = part;

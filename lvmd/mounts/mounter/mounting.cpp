@@ -53,8 +53,10 @@ class Mounting {
     if (auto locked = lock(volume_.fd.get(), "volume " + volume_.name); !locked)
       return std::unexpected(locked.error());
     failpoint("mounter.begun");
-    if (!request_.bind_from)
+    if (!request_.bind_from) {
       if (auto prepared = prepare_content(); !prepared) return std::unexpected(prepared.error());
+      if (volume_.record_first) return awaiting_record();
+    }
     for (int round = 0; round < kMaxRounds; ++round) {
       auto done = mount_on_directory();
       if (!done || *done) return answer(std::move(done));
@@ -72,12 +74,19 @@ class Mounting {
     return **std::move(mount);
   }
 
+  internal::MountedVolume awaiting_record() const {
+    internal::MountedVolume prepared;
+    prepared.set_fs_type(fs_type_);
+    prepared.set_awaits_record(true);
+    return prepared;
+  }
+
   // Finds the file system on the volume, or makes one.
   Status prepare_content() {
     auto type = mountable_content(volume_, request_.content);
     if (!type) return std::unexpected(type.error());
     fs_type_ = std::move(*type);
-    if (!request_.check || is_mounted()) return {};
+    if (!request_.check || volume_.record_first || is_mounted()) return {};
     return check_before_mount(volume_, fs_type_);
   }
 
@@ -246,6 +255,7 @@ Result<internal::Mounts> mount_volume(const internal::MountVolume& job,
                                       std::span<const std::string> roots) {
   auto place = model::check_mount_target("target", job.target(), roots);
   if (!place) return std::unexpected(place.error());
+  place->crosses_mounts = false;
   MountRequest request{.target = job.target(), .place = std::move(*place)};
   request.read_only = job.read_only();
   request.content = {.fs_type = job.fs_type(), .format_as = job.format() ? job.fs_type() : ""};
@@ -253,6 +263,7 @@ Result<internal::Mounts> mount_volume(const internal::MountVolume& job,
   if (!job.bind_from().empty()) {
     auto from = model::check_mount_target("bind_from", job.bind_from(), roots);
     if (!from) return std::unexpected(from.error());
+    from->crosses_mounts = false;
     request.bind_from =
         BindSource{.field = "bind_from", .target = job.bind_from(), .place = std::move(*from)};
   }

@@ -29,20 +29,21 @@ Result<bool> is_mount_point(const model::MountPlace& place) {
 }
 
 // Stages the volume if it is neither staged nor published at the target.
-Status stage_if_missing(const internal::PublishVolume& job, const model::KubeletRoot& kubelet,
-                        const model::MountPlace& target, const model::MountPlace& staging) {
+Result<internal::Mounts> stage_if_missing(const internal::PublishVolume& job,
+                                          const model::KubeletRoot& kubelet,
+                                          const model::MountPlace& target,
+                                          const model::MountPlace& staging) {
   for (const model::MountPlace* const place : {&target, &staging}) {
     const auto mounted = is_mount_point(*place);
     if (!mounted) return std::unexpected(mounted.error());
-    if (*mounted) return {};
+    if (*mounted) return internal::Mounts{};
   }
   internal::StageVolume stage;
   *stage.mutable_device() = job.device();
   *stage.mutable_target() = job.staging();
   stage.set_fs_type(job.fs_type());
   *stage.mutable_mount_flags() = job.mount_flags();
-  const auto staged = stage_volume(stage, kubelet);
-  return staged ? Status{} : std::unexpected(staged.error());
+  return stage_volume(stage, kubelet);
 }
 
 Result<internal::MountedVolume> publish_file_system(const internal::PublishVolume& job,
@@ -57,8 +58,9 @@ Result<internal::MountedVolume> publish_file_system(const internal::PublishVolum
   if (!options) return std::unexpected(std::move(options.error()));
   const model::MountPlace place = place_of(target, kubelet);
   const model::MountPlace from = place_of(*staging, kubelet);
-  if (auto staged = stage_if_missing(job, kubelet, place, from); !staged)
-    return std::unexpected(std::move(staged.error()));
+  const auto staged = stage_if_missing(job, kubelet, place, from);
+  if (!staged) return std::unexpected(staged.error());
+  if (!staged->mounts().empty() && staged->mounts(0).awaits_record()) return staged->mounts(0);
   MountRequest request{.target = path_of(place), .place = place};
   request.missing = Missing::kCreateLast;
   request.read_only = job.read_only() || options->read_only;

@@ -102,7 +102,7 @@ Result<internal::Mounts> stage_volume(const internal::StageVolume& job,
   const MountBelow mount{
       .point = {.target = request->target, .file_system = {}, .fs_type = mounted->fs_type()},
       .target = request->target};
-  if (!mounted->read_only())
+  if (!mounted->read_only() && !mounted->awaits_record())
     if (auto done = complete(*volume, mount, kubelet.path); !done)
       return std::unexpected(done.error());
   internal::Mounts mounts;

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <optional>
@@ -88,11 +89,24 @@ void remove(const Entry& entry, const PlaceKind& kind) {
     remove_if_empty(entry);
 }
 
+// For a mount that its path does not lead to: false if another program has unmounted it.
+Result<bool> check_gone(const MountBelow& below) {
+  const auto table = mount_table();
+  if (!table) return std::unexpected(table.error());
+  if (mounts::mounted_at(**table, below.point.target) == nullptr) return false;
+  return fail(Code::kFailedPrecondition,
+              "cannot unmount {}: a mount on one of its parent directories hides it: unmount that "
+              "first",
+              below.target)
+      .because(reason::kTargetUnusable)
+      .with(key::kTarget, below.target);
+}
+
 // Unmounts one mount. Returns false when it was no longer mounted.
 Result<bool> unmount_one(const MountBelow& below, const model::MountPlace& place,
                          const PlaceKind& kind) {
   auto entry = open_entry(place, kind);
-  if (!entry && entry.error().code == Code::kNotFound) return false;
+  if (!entry && entry.error().code == Code::kNotFound) return check_gone(below);
   if (!entry) return std::unexpected(entry.error());
   const Numbers numbers = numbers_of(entry->fd.get());
   // An open descriptor of the mount would keep it busy, so umount2 gets the name in the parent
@@ -106,13 +120,22 @@ Result<bool> unmount_one(const MountBelow& below, const model::MountPlace& place
     return fail_errno(errno, fmt::format("unmount {}", below.target));
   failpoint("mounter.gone");
   remove(*entry, kind);
-  return unmounted;
+  return unmounted ? true : check_gone(below);
 }
 
 bool is_of(const mounts::MountPoint& point, const internal::VolumeDevice& device) {
   return point.device &&
          volume_of(*point.device) ==
              model::VolumeName{.volume_group = device.volume_group(), .volume = device.name()};
+}
+
+Status check_permitted(const internal::UnmountVolume& job, const internal::MountedVolume& mount) {
+  const std::string volume = fmt::format("{}/{}", mount.volume_group(), mount.name());
+  if (!job.restricted() || std::ranges::count(job.permitted(), volume) != 0) return {};
+  return fail(Code::kPermissionDenied,
+              "only root may unmount {}: it is not known as a volume that lvmd or TopoLVM created",
+              mount.target())
+      .because(reason::kVolumeForeign);
 }
 
 // Removes what an interrupted mount or unmount left.
@@ -152,8 +175,11 @@ Status unmount_layers(const std::vector<MountBelow>& layers, const model::MountP
     if (*unmounted) *removed.add_mounts() = describe_mount(below.point, below.target);
   }
   auto rest = remove_rest(place, kind);
-  // Something that is not the driver's is at the target. It stays, and nothing is mounted there.
-  if (!rest && rest.error().code == Code::kFailedPrecondition) return {};
+  // Something that is not the driver's is at the target. It stays, and nothing is mounted there. If
+  // the path does not lead to its directory, that is not known.
+  if (!rest && rest.error().code == Code::kFailedPrecondition &&
+      open_parent(place, Missing::kLeave))
+    return {};
   return rest;
 }
 
@@ -170,8 +196,9 @@ Result<internal::Mounts> unmount(const internal::UnmountVolume& job,
       wanted.push_back(below);
   if (!job.has_device()) {
     if (wanted.empty()) {
-      const auto place = model::check_mount_target("target", job.target(), roots);
+      auto place = model::check_mount_target("target", job.target(), roots);
       if (!place) return std::unexpected(place.error());
+      place->crosses_mounts = false;
       if (auto gone = remove_rest(*place, {}); !gone) return std::unexpected(gone.error());
       return internal::Mounts{};
     }
@@ -182,6 +209,8 @@ Result<internal::Mounts> unmount(const internal::UnmountVolume& job,
     const auto place = model::check_mount_target("target", below.target, roots);
     if (!place) return std::unexpected(place.error());
     internal::MountedVolume described = describe_mount(below.point, below.target);
+    if (auto permitted = check_permitted(job, described); !permitted)
+      return std::unexpected(permitted.error());
     const auto unmounted = unmount_one(below, *place, {});
     if (!unmounted) return std::unexpected(unmounted.error());
     if (*unmounted) *removed.add_mounts() = std::move(described);

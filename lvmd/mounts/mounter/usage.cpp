@@ -12,6 +12,7 @@
 #include "lvmd/base/failpoint.hpp"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/ipc/kubelet.hpp"
+#include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/file_system_errors.hpp"
 #include "lvmd/mounts/mounter/lock.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
@@ -94,6 +95,10 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
     if (!of_kubelet) return std::unexpected(of_kubelet.error());
     model::MountPlace place = place_of(*of_kubelet, kubelet);
     target = path_of(place);
+    // The mount table has a path behind a symbolic link under another name.
+    if (const auto parent = open_parent(place, Missing::kLeave);
+        !parent && parent.error().code != Code::kNotFound)
+      return std::unexpected(parent.error());
     if (of_kubelet->kind == model::TargetKind::kPodDevice) published = std::move(place);
   }
   const auto volume = open_volume(job.device());

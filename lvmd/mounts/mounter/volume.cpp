@@ -44,7 +44,11 @@ Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
   OpenVolume volume{.name = fmt::format("{}/{}", device.volume_group(), device.name()),
                     .number = {.major = device.major(), .minor = device.minor()},
                     .read_only = !device.writable(),
-                    .snapshot = device.snapshot()};
+                    .snapshot = device.snapshot(),
+                    .content = {.fs_type = device.recorded_fs_type()},
+                    .record_first = device.record_first()};
+  if (device.mode() == internal::VolumeDevice::BLOCK)
+    volume.content.mode = model::VolumeMode::kBlock;
   const std::string mapped =
       "/dev/mapper/" + model::mapped_name(device.volume_group(), device.name());
   const std::string numbered =

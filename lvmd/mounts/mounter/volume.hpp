@@ -8,6 +8,7 @@
 #include "lvmd/base/result.hpp"
 #include "lvmd/base/unique_fd.hpp"
 #include "lvmd/model/mapped_name.hpp"
+#include "lvmd/model/ownership.hpp"
 #include "lvmd/mounts/table/mount_table.hpp"
 
 namespace lvmd::mounts::mounter {
@@ -29,6 +30,10 @@ struct OpenVolume {
   // Read-only in LVM's metadata or in the kernel.
   bool read_only = false;
   bool snapshot = false;
+  // The mode is either block or file system.
+  model::ContentRecord content{};
+  // As in internal::VolumeDevice.
+  bool record_first = false;
 };
 
 // Opens the device. FailedPrecondition unless it is the device of that volume [P-MOUNT-3].

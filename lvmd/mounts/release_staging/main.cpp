@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -18,6 +19,7 @@
 #include "lvmd/base/result.hpp"
 #include "lvmd/base/unique_fd.hpp"
 #include "lvmd/model/kubelet_target.hpp"
+#include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/unmounting.hpp"
 #include "lvmd/mounts/table/mount_table.hpp"
 #include "lvmd/mounts/table/mounted_volume.hpp"
@@ -34,7 +36,10 @@ Result<bool> is_served(const std::string& path) {
   std::memcpy(address.sun_path, path.data(), path.size());
   const UniqueFd fd{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   if (!fd) return fail_errno(errno, "socket");
-  return ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
+  if (::connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
+    return true;
+  if (errno == ENOENT || errno == ECONNREFUSED) return false;
+  return fail_errno(errno, path);
 }
 
 // Returns false, and prints the reason, if the mount stays.
@@ -65,15 +70,15 @@ int release_all(const model::KubeletRoot& kubelet, const std::string& socket) {
                socket);
     return 1;
   }
-  const auto table = mounts::read_mount_table();
+  const auto table = mounts::mounter::mounts_below_roots(std::array{kubelet.path});
   if (!table) {
     fmt::print(stderr, "{}\n", table.error().message);
     return 1;
   }
   int released = 0;
   int left = 0;
-  for (const mounts::MountPoint& point : *table) {
-    const auto target = model::parse_kubelet_target("target", point.target, kubelet);
+  for (const auto& [point, path] : *table) {
+    const auto target = model::parse_kubelet_target("target", path, kubelet);
     if (!target || target->kind != model::TargetKind::kStaging) continue;
     ++(release(point, *target, kubelet) ? released : left);
   }

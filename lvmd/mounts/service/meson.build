@@ -5,6 +5,7 @@ mount_service_deps = [
 mount_service = static_library(
   'mount-service',
   'call_failures.cpp',
+  'content_record.cpp',
   'module.cpp',
   'mount_checks.cpp',
   'mount_service.cpp',

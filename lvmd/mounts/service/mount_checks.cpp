@@ -70,6 +70,17 @@ Status check_bind(std::span<const std::string> roots, const v1::MountRequest& re
   return {};
 }
 
+// Only the mounter knows which volume is mounted at the target.
+void restrict_unmount(const model::ClassCatalog& catalog, const volumes::ReadModel& read_model,
+                      model::Caller caller, internal::UnmountVolume& unmount) {
+  unmount.set_restricted(true);
+  for (const model::DeviceClass& device_class : catalog.device_classes)
+    if (const auto group = read_model.group(device_class.volume_group))
+      for (const model::LogicalVolume& lv : (*group)->logical_volumes)
+        if (model::is_volume_of(lv, device_class) && model::check_access(caller, lv))
+          unmount.add_permitted(fmt::format("{}/{}", device_class.volume_group, lv.name));
+}
+
 }  // namespace
 
 Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const std::string> roots,
@@ -135,10 +146,21 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
   return checked;
 }
 
-Status fill_in_device(const volumes::ReadModel& read_model, CheckedMount& mount) {
-  if (mount.device_class == nullptr) return {};
-  auto device = volumes::find_device(read_model, *mount.device_class, mount.volume);
+Status fill_in_device(const model::ClassCatalog& catalog, const volumes::ReadModel& read_model,
+                      model::Caller caller, CheckedMount& mount) {
+  const bool is_root = caller == model::Caller::kRoot;
+  if (mount.device_class == nullptr) {
+    if (!is_root) restrict_unmount(catalog, read_model, caller, *mount.job.mutable_unmount());
+    return {};
+  }
+  const bool mounts = mount.job.has_mount();
+  auto device = volumes::find_device(read_model, *mount.device_class, mount.volume, caller,
+                                     mounts ? volumes::Reads::kYes : volumes::Reads::kNo);
   if (!device) return std::unexpected(device.error());
+  if (mounts && !is_root && device->mode() == internal::VolumeDevice::BLOCK)
+    return fail(Code::kPermissionDenied,
+                "only root may mount volume {}, because a pod has written it as a raw block device",
+                mount.volume);
   // The device of a mount that is to be removed may not exist any more.
   if (!mount.job.has_unmount())
     if (auto active = volumes::check_active(*device); !active) return active;

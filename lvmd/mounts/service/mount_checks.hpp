@@ -8,6 +8,7 @@
 #include "internal/mount.pb.h"
 #include "lvmd/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/v1/mount.pb.h"
 #include "lvmd/volumes/service/read_model.hpp"
 
@@ -37,8 +38,10 @@ struct CheckedMount {
                                          const v1::GetUsageRequest& request);
 
 // Adds the volume's device to the job. Errors as find_device(); FailedPrecondition if the volume
-// must be active and is not.
-[[nodiscard]] Status fill_in_device(const volumes::ReadModel& read_model, CheckedMount& mount);
+// must be active and is not. Restricts an unmount by target to the volumes that the caller may use.
+[[nodiscard]] Status fill_in_device(const model::ClassCatalog& catalog,
+                                    const volumes::ReadModel& read_model, model::Caller caller,
+                                    CheckedMount& mount);
 
 // The mount in a response to a caller. Volume and group are set for configured groups only.
 [[nodiscard]] v1::MountEntry to_message(const model::ClassCatalog& catalog,

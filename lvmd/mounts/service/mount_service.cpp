@@ -1,7 +1,9 @@
 #include "lvmd/mounts/service/mount_service.hpp"
 
+#include "lvmd/mounts/service/content_record.hpp"
 #include "lvmd/server/latest_stream.hpp"
 #include "lvmd/server/rpc_edge.hpp"
+#include "lvmd/volumes/service/change_call.hpp"
 
 namespace lvmd::mounts {
 
@@ -10,7 +12,7 @@ server::UnaryReactor* MountService::submit(server::Context& context,
                                            MountCall::Fill fill) {
   if (auto begun = host_.begin_call(); !begun) return answer(context, record, begun);
   auto* const call = new MountCall{record, std::move(fill), host_.calls()};
-  mounters_.submit(std::move(job), call->completion());
+  submit_and_record(backend_, mounters_, std::move(job), call->completion());
   return call;
 }
 
@@ -25,7 +27,9 @@ server::UnaryReactor* MountService::checked_call(server::Context& context,
     if (!checked) return answer(context, record, std::unexpected(checked.error()));
     if (checked->device_class != nullptr)
       record.set_volume_group(checked->device_class->volume_group);
-    if (auto filled = fill_in_device(backend_.read_model(), *checked); !filled)
+    if (auto filled =
+            fill_in_device(*catalog, backend_.read_model(), volumes::caller_of(record), *checked);
+        !filled)
       return answer(context, record, filled);
     return submit(context, record, std::move(checked->job), std::move(fill));
   });

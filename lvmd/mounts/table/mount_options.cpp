@@ -61,6 +61,9 @@ MountArguments mount_arguments(const MountSpec& spec) {
     arguments.flags |= flag;
     if (flag == 0 && !spec.read_only) add(arguments.data, option);
   }
+  // Without the option the superblock decides, and it can ask for a kernel panic.
+  if (spec.fs_type == "ext4" && !arguments.data.contains("errors="))
+    add(arguments.data, "errors=remount-ro");
   // The kernel removes the quotes, which protect the commas of the context.
   if (!spec.context.empty()) add(arguments.data, fmt::format("context=\"{}\"", spec.context));
   return arguments;

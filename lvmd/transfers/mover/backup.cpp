@@ -3,6 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include "lvmd/base/log.hpp"
+#include "lvmd/probe/journal.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
 #include "lvmd/transfers/mover/task.hpp"
 #include "lvmd/transfers/mover/volume_mount.hpp"
@@ -74,19 +76,33 @@ StepResult<Snapshot> store_files(const Task& task, const SnapshotTags& tags) {
   return Snapshot{.id = summary.snapshot_id, .time = {}, .tags = to_tags(tags)};
 }
 
+// Why the files of the volume cannot be backed up, as the rest of a sentence; empty if they can.
+std::string_view why_not_files(const Task& task) {
+  if (task.job.device().mode() == internal::VolumeDevice::BLOCK)
+    return "is a raw block volume, which a transfer never mounts";
+  if (task.job.device().mode() != internal::VolumeDevice::FILESYSTEM)
+    return "may be a raw block volume, because lvmd has mounted neither it nor its source";
+  if (!task.contents.fs_type) return "has no file system that lvmd can mount (ext4, xfs, btrfs)";
+  if (!probe::is_journal_clean(task.volume.fd.get(), *task.contents.fs_type))
+    return "has unapplied changes in its journal, which a backup of files would lose";
+  return {};
+}
+
 StepResult<Snapshot> store(const Task& task) {
-  const bool has_files = task.contents.fs_type.has_value();
-  if (task.job.mode() == v1::MODE_FILES && !has_files)
+  const std::string_view obstacle = why_not_files(task);
+  if (task.job.mode() == v1::MODE_FILES && !obstacle.empty())
     return failed(
         code::kVolumeMount, cause::kMoverFailed,
-        fmt::format("volume {} has no file system that lvmd can mount (ext4, xfs, btrfs): "
-                    "back it up in mode BLOCKS",
-                    task.volume.name));
-  const bool files = has_files && task.job.mode() != v1::MODE_BLOCKS;
+        fmt::format("volume {} {}: back it up in mode BLOCKS", task.volume.name, obstacle));
+  if (task.job.mode() == v1::MODE_AUTO && !obstacle.empty())
+    log::notice(fmt::format("volume {} {}: copying blocks", task.volume.name, obstacle));
+  const bool files = obstacle.empty() && task.job.mode() != v1::MODE_BLOCKS;
+  const internal::VolumeDevice& device = task.job.device();
   const SnapshotTags tags{.backup_id = task.job.id(),
                           .mode = files ? v1::MODE_FILES : v1::MODE_BLOCKS,
-                          .fs_type = files ? *task.contents.fs_type : std::string{},
-                          .size_bytes = task.volume.size_bytes};
+                          .fs_type = task.contents.fs_type.value_or(device.recorded_fs_type()),
+                          .size_bytes = task.volume.size_bytes,
+                          .block_volume = device.mode() == internal::VolumeDevice::BLOCK};
   return files ? store_files(task, tags) : store_blocks(task, tags);
 }
 
@@ -116,6 +132,7 @@ StepResult<void> back_up(const Task& task) {
   task.transfer().set_snapshot_id(stored->id);
   task.transfer().set_mode(tags.mode);
   task.transfer().set_fs_type(tags.fs_type);
+  task.transfer().set_block_volume(tags.block_volume);
   return task.job.verify() ? verify_stored(task, *stored) : StepResult<void>{};
 }
 

@@ -100,9 +100,13 @@ Status BlockDevice::put_now(std::uint64_t offset, std::string_view bytes) {
 Status BlockDevice::finish() {
   if (auto zeroed = zero_up_to(stream_size_); !zeroed) return zeroed;
   if (::fsync(fd_.get()) != 0) return fail_errno(errno, fmt::format("flush {}", path_));
+  // Only the first MiB of a new thick volume is zeros.
+  const auto old_tail =
+      read_at(fd_.get(), tail_offset_, tail_.size(), fmt::format("read {}", path_));
+  if (!old_tail) return std::unexpected(old_tail.error());
   // Writes the end before the beginning, because the signature at the beginning identifies the
   // content.
-  if (!is_zero(tail_))
+  if (tail_ != *old_tail)
     if (auto done = put_now(tail_offset_, tail_); !done) return done;
   if (!is_zero(head_))
     if (auto done = put_now(0, head_); !done) return done;

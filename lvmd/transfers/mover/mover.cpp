@@ -43,9 +43,22 @@ StepResult<Source> inspect_volume(const internal::MoverJob& job) {
                   fmt::format("volume {} {}", source.volume.name,
                               backup ? "is writable: back up a read-only snapshot of it"
                                      : "is read-only: restore onto a writable volume"));
+  const internal::VolumeDevice& device = job.device();
+  const bool writes = job.mark() == internal::RESTORE_MARK_BEGUN;
+  // What a pod may have written to the device is neither probed nor mounted [P-XFER-26].
+  if (!writes && device.mode() == internal::VolumeDevice::BLOCK) {
+    source.contents.not_blank = "it has been used as a raw block device";
+    return source;
+  }
+  const bool is_unknown = device.mode() == internal::VolumeDevice::UNKNOWN;
+  if (backup && is_unknown) return source;
   auto contents = contents_of(source.volume.path);
   if (!contents) return volume_failed(contents.error());
   source.contents = *std::move(contents);
+  if (writes) return source;
+  if (is_unknown) source.contents.fs_type.reset();
+  if (!source.contents.not_blank && !device.recorded_fs_type().empty())
+    source.contents.not_blank = fmt::format("it had a file system ({})", device.recorded_fs_type());
   return source;
 }
 

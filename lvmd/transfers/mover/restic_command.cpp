@@ -20,6 +20,7 @@ constexpr std::string_view kBackupTag = "lvmd.v1.backup=";
 constexpr std::string_view kModeTag = "lvmd.v1.mode=";
 constexpr std::string_view kFsTag = "lvmd.v1.fs=";
 constexpr std::string_view kSizeTag = "lvmd.v1.size=";
+constexpr std::string_view kBlockVolumeTag = "lvmd.v1.volume-mode=block";
 constexpr std::string_view kFiles = "files";
 constexpr std::string_view kBlocks = "blocks";
 
@@ -35,6 +36,7 @@ std::vector<std::string> to_tags(const SnapshotTags& tags) {
       fmt::format("{}{}", kModeTag, tags.mode == v1::MODE_BLOCKS ? kBlocks : kFiles),
       fmt::format("{}{}", kSizeTag, tags.size_bytes)};
   if (!tags.fs_type.empty()) strings.push_back(fmt::format("{}{}", kFsTag, tags.fs_type));
+  if (tags.block_volume) strings.emplace_back(kBlockVolumeTag);
   return strings;
 }
 
@@ -49,6 +51,7 @@ SnapshotTags parse_tags(const std::vector<std::string>& strings) {
     if (string.starts_with(kModeTag) && value(kModeTag) == kFiles) tags.mode = v1::MODE_FILES;
     if (string.starts_with(kModeTag) && value(kModeTag) == kBlocks) tags.mode = v1::MODE_BLOCKS;
     if (string.starts_with(kFsTag)) tags.fs_type = value(kFsTag);
+    if (string == kBlockVolumeTag) tags.block_volume = true;
     if (string.starts_with(kSizeTag))
       tags.size_bytes = parse_number<std::uint64_t>(value(kSizeTag)).value_or(0);
   }

@@ -22,9 +22,10 @@ struct CommandLine {
 struct SnapshotTags {
   std::string backup_id;
   v1::Mode mode = v1::MODE_FILES;
-  // Set in mode FILES.
+  // In mode BLOCKS, empty if it is not known.
   std::string fs_type;
   std::uint64_t size_bytes = 0;
+  bool block_volume = false;
 
   friend bool operator==(const SnapshotTags&, const SnapshotTags&) = default;
 };

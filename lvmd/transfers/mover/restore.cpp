@@ -232,7 +232,8 @@ StepResult<void> restore(const Task& task) {
                               task.job.repository().location()));
   task.transfer().set_snapshot_id(snapshot->id);
   task.transfer().set_mode(tags.mode);
-  task.transfer().set_fs_type(tags.fs_type);
+  if (known_type) task.transfer().set_fs_type(tags.fs_type);
+  task.transfer().set_block_volume(tags.block_volume);
   if (auto fits = check_size(task, tags); !fits) return fits;
   if (task.job.mark() != internal::RESTORE_MARK_BEGUN) return recognise(task, *snapshot, tags);
   if (auto erased = erase_earlier_attempt(task, tags.mode); !erased) return erased;

@@ -71,7 +71,7 @@ Result<Volume> open_volume(const internal::VolumeDevice& device, const std::stri
 }
 
 Result<Contents> contents_of(const std::string& device_path) {
-  const auto found = probe::signatures(device_path);
+  const auto found = probe::leading_signatures(device_path);
   if (!found) return std::unexpected(found.error());
   Contents contents;
   if (found->empty()) {
@@ -91,9 +91,7 @@ Result<Contents> contents_of(const std::string& device_path) {
       std::ranges::find(model::kFileSystems, types.front()) == model::kFileSystems.end())
     return contents;
   contents.fs_type = types.front();
-  auto uuid = probe::filesystem_uuid(device_path);
-  if (!uuid) return std::unexpected(uuid.error());
-  contents.uuid = *std::move(uuid);
+  contents.uuid = found->front().uuid;
   return contents;
 }
 

@@ -52,6 +52,15 @@ void remove_completed(const model::LogicalVolume& lv, const std::string& but,
     change.add_remove(model::restore_completed_tag(*id));
 }
 
+model::ContentRecord restored_content(const v1::Transfer& restore) {
+  model::ContentRecord content{.fs_type = restore.fs_type()};
+  if (restore.block_volume())
+    content.mode = model::VolumeMode::kBlock;
+  else if (restore.mode() == v1::MODE_BLOCKS && content.fs_type.empty())
+    content.mode = model::VolumeMode::kUnknown;
+  return content;
+}
+
 Error describe_other(Error error, const std::string& volume) {
   const auto existing = std::ranges::find(error.metadata, key::kExisting,
                                           &std::pair<std::string, std::string>::first);
@@ -129,6 +138,9 @@ void RestoreMarks::complete(const v1::Transfer& restore, std::function<void()> d
   change.add_add(model::restore_completed_tag(restore.id()));
   change.add_remove(model::restore_begun_tag(restore.id()));
   remove_completed(*found->volume, restore.id(), change);
+  change.add_replace(std::string{model::kModeKey});
+  change.add_replace(std::string{model::kFileSystemKey});
+  for (const std::string& tag : model::content_tags(restored_content(restore))) change.add_add(tag);
   worker->submit(
       std::move(request),
       fmt::format("the end of restore {} on {}/{}", restore.id(), name.volume_group, name.name),

@@ -113,11 +113,14 @@ Result<internal::MoverJob> check(const model::ClassCatalog& /*catalog*/,
 }
 
 Status locate_volume(const model::ClassCatalog& catalog, const volumes::ReadModel& read_model,
-                     const std::string& device_class, internal::MoverJob& job) {
+                     const std::string& device_class, model::Caller caller,
+                     internal::MoverJob& job) {
   if (!job.has_device()) return {};
   const auto found_class = volumes::find_class(catalog, device_class);
   if (!found_class) return std::unexpected(found_class.error());
-  auto device = volumes::find_device(read_model, **found_class, job.device().name());
+  auto device = volumes::find_device(
+      read_model, **found_class, job.device().name(), caller,
+      job.operation() == v1::OPERATION_BACKUP ? volumes::Reads::kYes : volumes::Reads::kNo);
   if (!device) return std::unexpected(device.error());
   if (auto active = volumes::check_active(*device); !active) return active;
   if (job.operation() == v1::OPERATION_BACKUP && device->writable())

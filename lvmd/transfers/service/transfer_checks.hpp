@@ -8,6 +8,7 @@
 #include "internal/transfer.pb.h"
 #include "lvmd/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/v1/transfer.pb.h"
 #include "lvmd/volumes/service/read_model.hpp"
 
@@ -33,7 +34,8 @@ namespace lvmd::transfers {
 // without a volume.
 [[nodiscard]] Status locate_volume(const model::ClassCatalog& catalog,
                                    const volumes::ReadModel& read_model,
-                                   const std::string& device_class, internal::MoverJob& job);
+                                   const std::string& device_class, model::Caller caller,
+                                   internal::MoverJob& job);
 
 // Checks the transfer name of a request.
 [[nodiscard]] Status check(const v1::TransferName& name);

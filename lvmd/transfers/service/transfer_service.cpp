@@ -9,6 +9,7 @@
 #include "lvmd/transfers/record/record.hpp"
 #include "lvmd/transfers/service/secret_job.hpp"
 #include "lvmd/transfers/service/transfer_checks.hpp"
+#include "lvmd/volumes/service/change_call.hpp"
 
 namespace lvmd::transfers {
 namespace {
@@ -28,6 +29,15 @@ server::PendingCall<v1::Transfer>* wait_for_supervisor(const server::CallRecord&
                                                        server::InFlight& in_flight) {
   return new server::PendingCall<v1::Transfer>{
       record, [&response](const v1::Transfer& transfer) { response = transfer; }, in_flight};
+}
+
+Status check_volume_access(const volumes::Backend& backend, const server::CallRecord& record,
+                           const v1::Transfer& transfer) {
+  if (record.is_from_root() || transfer.name().empty()) return {};
+  const auto group = backend.read_model().group(transfer.volume_group());
+  if (!group) return std::unexpected(group.error());
+  const model::LogicalVolume* const lv = (*group)->find(transfer.name());
+  return lv == nullptr ? Status{} : model::check_access(volumes::caller_of(record), *lv);
 }
 
 using Stream = server::LatestStream<v1::Transfer>;
@@ -62,7 +72,9 @@ server::UnaryReactor* TransferService::start(std::string_view method, server::Co
       response = **std::move(repeated);
       return answer(context, record, {});
     }
-    if (auto located = locate_volume(*catalog, backend_.read_model(), device_class, *job); !located)
+    if (auto located = locate_volume(*catalog, backend_.read_model(), device_class,
+                                     volumes::caller_of(record), *job);
+        !located)
       return answer(context, record, located);
     if (auto begun = host_.begin_call(); !begun) return answer(context, record, begun);
     auto* const call = wait_for_supervisor(record, response, host_.calls());
@@ -138,6 +150,9 @@ server::UnaryReactor* TransferService::Cancel(server::Context* context,
   return guarded(*context, record, [&]() -> server::UnaryReactor* {
     if (auto valid = check(*request); !valid) return answer(*context, record, valid);
     set_transfer(record, key_of(*request));
+    if (const auto found = control_.index().look_up(key_of(*request)))
+      if (auto permitted = check_volume_access(backend_, record, found->transfer()); !permitted)
+        return answer(*context, record, permitted);
     if (auto begun = host_.begin_call(); !begun) return answer(*context, record, begun);
     auto* const call = wait_for_supervisor(record, *response, host_.calls());
     control_.cancel(key_of(*request), call->completion());

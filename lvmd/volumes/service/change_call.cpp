@@ -14,6 +14,7 @@ server::UnaryReactor* submit_change(Backend& backend, server::Host& host, server
                                     server::CallRecord record, std::string_view method,
                                     CheckedChange change, ChangeCall::Fill fill) {
   record.set_volume_group(change.volume_group);
+  change.request.set_unprivileged(!record.is_from_root());
   std::string what = fmt::format("{} {}/{}", method, change.volume_group, change.volume);
   const auto worker = backend.worker(change.volume_group);
   if (worker == nullptr)

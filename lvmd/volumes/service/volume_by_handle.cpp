@@ -12,7 +12,6 @@
 #include "lvmd/base/reason.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/service/volume_device.hpp"
 
 namespace lvmd::volumes {
@@ -91,18 +90,6 @@ Result<HandledVolume> volume_by_handle(const model::ClassCatalog& catalog,
     return std::unexpected(std::move(usable.error()));
   volume.device = device_of(*volume.group, *volume.volume);
   return std::move(volume);
-}
-
-Status check_restored(const model::LogicalVolume& volume) {
-  const auto restore = model::restore_begun(volume.tags);
-  if (!restore) return {};
-  return fail(Code::kUnavailable,
-              "{}: volume {} is not whole: restore {} has begun and is not completed: wait until "
-              "it is, or start it again if it has failed",
-              kField, volume.name, *restore)
-      .because(reason::kRestoreUnderWay)
-      .about(kField, volume.name)
-      .with(key::kTransfer, *restore);
 }
 
 }  // namespace lvmd::volumes

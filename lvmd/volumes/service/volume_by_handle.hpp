@@ -33,8 +33,4 @@ struct HandledVolume {
                                                      const ReadModel& read_model,
                                                      const std::string& handle);
 
-// Unavailable while a restore has begun on the volume and is not completed: its content is not
-// whole, so no pod may get it [P-CSI-12].
-[[nodiscard]] Status check_restored(const model::LogicalVolume& volume);
-
 }  // namespace lvmd::volumes

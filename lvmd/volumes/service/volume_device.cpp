@@ -28,6 +28,10 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
   device.set_writable(lv.writable);
   device.set_snapshot(is_snapshot(lv));
   device.set_uuid(model::mapped_uuid(group.id, lv.id));
+  const model::ContentRecord content = model::content_of(lv);
+  device.set_recorded_fs_type(content.fs_type);
+  if (content.mode == model::VolumeMode::kUnknown) device.set_mode(internal::VolumeDevice::UNKNOWN);
+  if (content.mode == model::VolumeMode::kBlock) device.set_mode(internal::VolumeDevice::BLOCK);
   if (lv.device) {
     device.set_major(lv.device->major);
     device.set_minor(lv.device->minor);
@@ -37,7 +41,8 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
 
 Result<internal::VolumeDevice> find_device(const ReadModel& read_model,
                                            const model::DeviceClass& device_class,
-                                           const std::string& volume) {
+                                           const std::string& volume, model::Caller caller,
+                                           Reads reads) {
   const auto view = read_model.view(device_class.volume_group);
   if (!view) return std::unexpected(view.error());
   if (auto exists = model::check_pool_exists(*view->group, device_class); !exists)
@@ -46,6 +51,9 @@ Result<internal::VolumeDevice> find_device(const ReadModel& read_model,
   if (lv == nullptr || !model::is_volume_of(*lv, device_class) || view->hidden->contains(volume))
     return fail(Code::kNotFound, "device class {} has no volume {}", device_class.name, volume)
         .because(reason::kVolumeNotFound);
+  Status usable = model::check_access(caller, *lv);
+  if (usable && reads == Reads::kYes) usable = model::check_restored("name", *lv);
+  if (!usable) return std::unexpected(usable.error());
   return device_of(*view->group, *lv);
 }
 

@@ -10,6 +10,7 @@
 
 #include "lvmd/base/reason.hpp"
 #include "lvmd/devmapper/device_mapper.hpp"
+#include "lvmd/model/ownership.hpp"
 #include "lvmd/mounts/table/users.hpp"
 #include "lvmd/probe/blankness.hpp"
 #include "lvmd/volumes/worker/volume_node.hpp"
@@ -60,6 +61,9 @@ Status check_blank(const model::LogicalVolume& lv) {
     return fail(Code::kFailedPrecondition,
                 "volume {} is not active: activate it with `lvchange -ay {}`", lv.name, lv.path)
         .because(reason::kVolumeInactive);
+  if (model::content_of(lv).was_used())
+    return fail(Code::kFailedPrecondition, "volume {} is not blank: it has been used", lv.name)
+        .because(reason::kVolumeNotBlank);
   const auto node = kernel_node(*lv.device);
   if (!node) return std::unexpected(node.error());
   const auto found = probe::why_not_blank(*node);

@@ -22,6 +22,16 @@ Result<const model::DeviceClass*> find_class(const model::ClassCatalog& catalog,
 }
 
 Result<const model::LogicalVolume*> find_volume(const model::VolumeGroup& group,
+                                                const std::string& name) {
+  const model::LogicalVolume* const lv = group.find(name);
+  if (lv == nullptr)
+    return fail(Code::kNotFound, "logical volume {} is not found in volume group {}", name,
+                group.name)
+        .because(reason::kVolumeNotFound);
+  return lv;
+}
+
+Result<const model::LogicalVolume*> find_volume(const model::VolumeGroup& group,
                                                 const model::ClassCatalog& catalog,
                                                 const std::string& class_name,
                                                 const std::string& name) {
@@ -34,11 +44,9 @@ Result<const model::LogicalVolume*> find_volume(const model::VolumeGroup& group,
   // pool accepts no changes, LVM would remove the volume only from its own metadata (P-POOL-1).
   if (auto usable = model::check_pool_usable(group, device_class); !usable)
     return std::unexpected(usable.error());
-  const model::LogicalVolume* const lv = group.find(name);
-  if (lv == nullptr)
-    return fail(Code::kNotFound, "logical volume {} is not found in volume group {}", name,
-                group.name)
-        .because(reason::kVolumeNotFound);
+  auto volume = find_volume(group, name);
+  if (!volume) return volume;
+  const model::LogicalVolume* const lv = *volume;
   if (!model::is_volume_of(*lv, device_class))
     return fail(Code::kFailedPrecondition, "{} is {}, not a volume of device class {}", name,
                 model::kind_of(*lv), device_class.name)

@@ -17,6 +17,10 @@ namespace lvmd::volumes::worker {
                                                            const model::VolumeGroup& group,
                                                            std::string_view name);
 
+// NotFound if the group has no volume of that name.
+[[nodiscard]] Result<const model::LogicalVolume*> find_volume(const model::VolumeGroup& group,
+                                                              const std::string& name);
+
 // An existing volume of the class. NotFound if the group has no volume of that name,
 // FailedPrecondition if it does not belong to the class, Unavailable if the pool of the class does
 // not exist or accepts no changes, or as find_class().

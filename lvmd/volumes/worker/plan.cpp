@@ -164,6 +164,10 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
                 source->pool, device_class.name, device_class.thin_pool->name)
         .because(reason::kSourceInOtherPool)
         .with(key::kPool, source->pool);
+  if (auto whole = model::check_restored("source_volume", *source); !whole)
+    return std::unexpected(whole.error());
+  for (std::string& tag : model::content_tags(model::content_of(*source)))
+    spec.marks.push_back(std::move(tag));
   if (request.size.value != 0 && request.size < source->size)
     return fail(Code::kOutOfRange,
                 "size_bytes {} is less than the size of source_volume {}, {} bytes",

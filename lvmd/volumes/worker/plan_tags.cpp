@@ -57,7 +57,9 @@ Status check_single(const std::string& volume, std::span<const std::string> tags
 
 Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
                        const TagsRequest& request) {
-  const auto found = find_volume(group, catalog, request.device_class, request.name);
+  const auto found = request.device_class.empty()
+                         ? find_volume(group, request.name)
+                         : find_volume(group, catalog, request.device_class, request.name);
   if (!found) return std::unexpected(found.error());
   const model::LogicalVolume& lv = **found;
   if (auto valid = check_request(request); !valid) return std::unexpected(valid.error());

@@ -195,6 +195,7 @@ Result<ServiceLoop::Next> ServiceLoop::on_recover() {
 }
 
 ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
+  const auto caller = request.unprivileged() ? model::Caller::kUnprivileged : model::Caller::kRoot;
   switch (request.call_case()) {
     case internal::WorkerRequest::kCreate: {
       const auto& call = request.create();
@@ -203,7 +204,8 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                             .option_class = call.option_class(),
                             .tags = {call.tags().begin(), call.tags().end()},
                             .size = {call.size_bytes()},
-                            .marks = {call.marks().begin(), call.marks().end()}});
+                            .marks = {call.marks().begin(), call.marks().end()}},
+                           caller);
     }
     case internal::WorkerRequest::kSnapshot: {
       const auto& call = request.snapshot();
@@ -213,15 +215,18 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                               .access_type = call.access_type(),
                               .tags = {call.tags().begin(), call.tags().end()},
                               .size = {call.size_bytes()},
-                              .marks = {call.marks().begin(), call.marks().end()}});
+                              .marks = {call.marks().begin(), call.marks().end()}},
+                             caller);
     }
     case internal::WorkerRequest::kResize:
       return owner_.resize({.name = request.resize().name(),
                             .device_class = request.resize().device_class(),
-                            .size = {request.resize().size_bytes()}});
+                            .size = {request.resize().size_bytes()}},
+                           caller);
     case internal::WorkerRequest::kRemove:
       return owner_.remove(
-          {.name = request.remove().name(), .device_class = request.remove().device_class()});
+          {.name = request.remove().name(), .device_class = request.remove().device_class()},
+          caller);
     case internal::WorkerRequest::kTags: {
       const auto& call = request.tags();
       return owner_.change_tags({.name = call.name(),
@@ -229,7 +234,8 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                                  .add = {call.add().begin(), call.add().end()},
                                  .remove = {call.remove().begin(), call.remove().end()},
                                  .replace = {call.replace().begin(), call.replace().end()},
-                                 .only_if_blank = call.if_blank()});
+                                 .only_if_blank = call.if_blank()},
+                                caller);
     }
     case internal::WorkerRequest::kHiddenAcknowledged:
     case internal::WorkerRequest::kRecover:

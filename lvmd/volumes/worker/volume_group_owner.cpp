@@ -105,28 +105,29 @@ Status VolumeGroupOwner::check_recovered(std::string_view volume) const {
               failure->second);
 }
 
-ChangeOutcome VolumeGroupOwner::create(const CreateRequest& request) {
-  return change(&plan_create, request);
+ChangeOutcome VolumeGroupOwner::create(const CreateRequest& request, model::Caller caller) {
+  return change(&plan_create, request, caller);
 }
 
-ChangeOutcome VolumeGroupOwner::snapshot(const SnapshotRequest& request) {
-  return change(&plan_snapshot, request);
+ChangeOutcome VolumeGroupOwner::snapshot(const SnapshotRequest& request, model::Caller caller) {
+  return change(&plan_snapshot, request, caller);
 }
 
-ChangeOutcome VolumeGroupOwner::resize(const ResizeRequest& request) {
-  return change(&plan_resize, request);
+ChangeOutcome VolumeGroupOwner::resize(const ResizeRequest& request, model::Caller caller) {
+  return change(&plan_resize, request, caller);
 }
 
-ChangeOutcome VolumeGroupOwner::remove(const RemoveRequest& request) {
-  return change(&plan_remove, request);
+ChangeOutcome VolumeGroupOwner::remove(const RemoveRequest& request, model::Caller caller) {
+  return change(&plan_remove, request, caller);
 }
 
-ChangeOutcome VolumeGroupOwner::change_tags(const TagsRequest& request) {
-  return change(&plan_tags, request);
+ChangeOutcome VolumeGroupOwner::change_tags(const TagsRequest& request, model::Caller caller) {
+  return change(&plan_tags, request, caller);
 }
 
 template <typename Request>
-ChangeOutcome VolumeGroupOwner::change(Planner<Request> planner, const Request& request) {
+ChangeOutcome VolumeGroupOwner::change(Planner<Request> planner, const Request& request,
+                                       model::Caller caller) {
   limit_backlog(request.name, executor_);
   if (!recovery_.is_done()) recover();
   model::VgState state = group_.read();
@@ -134,6 +135,11 @@ ChangeOutcome VolumeGroupOwner::change(Planner<Request> planner, const Request& 
     Error why = state.group.error();
     return failed(std::move(why), std::move(state));
   }
+  // Checked here, because the server's state may not show an LV that the host has just created.
+  for (const std::string_view name : {std::string_view{request.name}, source_of(request)})
+    if (const model::LogicalVolume* const lv = state.group->find(name))
+      if (auto permitted = model::check_access(caller, *lv); !permitted)
+        return failed(permitted.error(), std::move(state));
   // A removal or a further expansion also ends a difference of the size.
   const auto& open = intents_.open_intents();
   const auto earlier = open.find(request.name);

@@ -14,6 +14,7 @@
 #include "lvmd/devmapper/uevent_listener.hpp"
 #include "lvmd/lvm/lvm_runner.hpp"
 #include "lvmd/model/device_class.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/model/volume_group.hpp"
 #include "lvmd/volumes/worker/event_sink.hpp"
 #include "lvmd/volumes/worker/group_reader.hpp"
@@ -74,11 +75,11 @@ class VolumeGroupOwner {
   // The volumes that are hidden from clients.
   [[nodiscard]] std::vector<std::string> hidden() const { return intents_.hidden(); }
 
-  [[nodiscard]] ChangeOutcome create(const CreateRequest& request);
-  [[nodiscard]] ChangeOutcome snapshot(const SnapshotRequest& request);
-  [[nodiscard]] ChangeOutcome resize(const ResizeRequest& request);
-  [[nodiscard]] ChangeOutcome remove(const RemoveRequest& request);
-  [[nodiscard]] ChangeOutcome change_tags(const TagsRequest& request);
+  [[nodiscard]] ChangeOutcome create(const CreateRequest& request, model::Caller caller);
+  [[nodiscard]] ChangeOutcome snapshot(const SnapshotRequest& request, model::Caller caller);
+  [[nodiscard]] ChangeOutcome resize(const ResizeRequest& request, model::Caller caller);
+  [[nodiscard]] ChangeOutcome remove(const RemoveRequest& request, model::Caller caller);
+  [[nodiscard]] ChangeOutcome change_tags(const TagsRequest& request, model::Caller caller);
 
  private:
   // An error counts as lost events.
@@ -88,7 +89,8 @@ class VolumeGroupOwner {
   using Planner = Result<Plan> (*)(const model::VolumeGroup&, const model::ClassCatalog&,
                                    const Request&);
   template <typename Request>
-  [[nodiscard]] ChangeOutcome change(Planner<Request> planner, const Request& request);
+  [[nodiscard]] ChangeOutcome change(Planner<Request> planner, const Request& request,
+                                     model::Caller caller);
   // Executes a plan that has commands. `state`: in, the state that was planned against; out, the
   // state after the change.
   [[nodiscard]] Status carry_out(const Plan& plan, model::VgState& state);

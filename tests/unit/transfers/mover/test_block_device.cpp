@@ -30,9 +30,10 @@ TEST_CASE(
     "[mover]") {
   const ScratchDirectory directory;
   std::string before(5 * kMiB, '\0');
-  // Old data in the middle of the volume.
+  // Old data in the middle and at the end of the volume.
   before[2 * kMiB + 5] = 'x';
   before[3 * kMiB] = 'y';
+  before.back() = 'z';
   const std::string path = directory.write("device", before);
   auto device = BlockDevice::open(path, no_pulse);
   REQUIRE(device);

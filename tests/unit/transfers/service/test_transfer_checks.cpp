@@ -67,7 +67,7 @@ ReadModel& fill(ReadModel& model) {
 }
 
 Status locate(ReadModel& model, const std::string& device_class, internal::MoverJob& job) {
-  return locate_volume(sample_catalog(), model, device_class, job);
+  return locate_volume(sample_catalog(), model, device_class, lvmd::model::Caller::kRoot, job);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/service/volume_by_handle.hpp"
 #include "lvmd/volumes/service/volume_device.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
@@ -67,7 +68,8 @@ TEST_CASE("a volume has the same device by its handle as by its class", "[server
   const auto found = node.find("v");
   REQUIRE(found);
   const auto catalog = sample_catalog();
-  const auto by_class = find_device(node.read_model, *catalog.find_device_class("thin"), "v");
+  const auto by_class = find_device(node.read_model, *catalog.find_device_class("thin"), "v",
+                                    model::Caller::kRoot, Reads::kYes);
   REQUIRE(by_class);
   CHECK(found->device.SerializeAsString() == by_class->SerializeAsString());
   CHECK(found->device.minor() == 7);
@@ -194,11 +196,11 @@ TEST_CASE("a pool or a part of a volume has no handle, whatever its name and tag
 
 TEST_CASE("a volume is not whole until its restore is completed [P-CSI-12]", "[server]") {
   auto volume = tagged("v");
-  CHECK(check_restored(volume));
+  CHECK(model::check_restored("volume_id", volume));
   volume.tags.emplace_back("lvmd.v1:restored=monday");
-  CHECK(check_restored(volume));
+  CHECK(model::check_restored("volume_id", volume));
   volume.tags.emplace_back("lvmd.v1:restore=tuesday");
-  const auto refused = check_restored(volume);
+  const auto refused = model::check_restored("volume_id", volume);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kUnavailable);
   CHECK(refused.error().reason == "RESTORE_UNDER_WAY");

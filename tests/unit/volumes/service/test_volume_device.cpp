@@ -16,8 +16,8 @@ internal::VolumeDevice found_device(const model::LogicalVolume& volume) {
   read_model.apply(sample_state("vg0", 1, 10, {pool, volume}));
   const bool thin = volume.role == model::LvRole::kThin;
   const auto catalog = sample_catalog();
-  const auto device =
-      find_device(read_model, *catalog.find_device_class(thin ? "thin" : "ssd"), volume.name);
+  const auto device = find_device(read_model, *catalog.find_device_class(thin ? "thin" : "ssd"),
+                                  volume.name, model::Caller::kRoot, Reads::kYes);
   REQUIRE(device);
   return *device;
 }

@@ -1,0 +1,93 @@
+#include "lvmd/mounts/service/content_record.hpp"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "lvmd/base/log.hpp"
+#include "lvmd/model/ownership.hpp"
+
+namespace lvmd::mounts {
+namespace {
+
+// Null if the job gives nobody access to a volume.
+internal::VolumeDevice* exposed_device(internal::MountJob& job) {
+  if (job.has_mount()) return job.mutable_mount()->mutable_device();
+  if (job.has_stage()) return job.mutable_stage()->mutable_device();
+  if (job.has_publish()) return job.mutable_publish()->mutable_device();
+  return nullptr;
+}
+
+// Sets the one tag of `content`, and logs a failure.
+void record_content(const volumes::Backend& backend, const internal::VolumeDevice& device,
+                    const model::ContentRecord& content, volumes::WorkerClient::Callback done) {
+  const auto worker = backend.worker(device.volume_group());
+  if (worker == nullptr)
+    return done(
+        fail(Code::kUnavailable, "volume group {} is no longer in lvmd.yaml", device.volume_group())
+            .because(reason::kReloaded));
+  const std::string tag = model::content_tags(content).front();
+  internal::WorkerRequest request;
+  request.mutable_tags()->set_name(device.name());
+  request.mutable_tags()->add_add(tag);
+  request.mutable_tags()->add_replace(std::string{model::private_key(tag)});
+  const auto what = fmt::format("the tag {} on {}/{}", tag, device.volume_group(), device.name());
+  worker->submit(
+      std::move(request), what,
+      [what, done = std::move(done)](const volumes::ChangeOutcome& outcome) {
+        if (!outcome)
+          log::warning(fmt::format(
+              "cannot set {}: {}. lvmd tries again when the volume is next mounted or published",
+              what, outcome.error().message));
+        done(outcome);
+      });
+}
+
+void submit_block(const volumes::Backend& backend, MounterClient& mounters,
+                  const internal::MountJob& job, const internal::VolumeDevice& device,
+                  MounterClient::Callback done) {
+  if (device.mode() == internal::VolumeDevice::BLOCK) return mounters.submit(job, std::move(done));
+  const bool is_required = device.mode() == internal::VolumeDevice::FILESYSTEM;
+  record_content(
+      backend, device, {.mode = model::VolumeMode::kBlock},
+      [&mounters, job, is_required, done = std::move(done)](const volumes::ChangeOutcome& outcome) {
+        if (!outcome && is_required) return done(std::unexpected(outcome.error()));
+        mounters.submit(job, done);
+      });
+}
+
+void submit_file_system(const volumes::Backend& backend, MounterClient& mounters,
+                        const internal::MountJob& job, const internal::VolumeDevice& device,
+                        MounterClient::Callback done) {
+  auto replied = [&backend, &mounters, job, device,
+                  done = std::move(done)](const MountResult& result) {
+    if (!result || result->mounts().mounts().empty()) return done(result);
+    const std::string& fs_type = result->mounts().mounts(0).fs_type();
+    if (fs_type.empty() || fs_type == device.recorded_fs_type()) return done(result);
+    record_content(backend, device, {.fs_type = fs_type},
+                   [&mounters, job, result, done](const volumes::ChangeOutcome& /*outcome*/) {
+                     if (!result->mounts().mounts(0).awaits_record()) return done(result);
+                     mounters.submit(job, done);
+                   });
+  };
+  internal::MountJob first = job;
+  exposed_device(first)->set_record_first(device.recorded_fs_type().empty());
+  mounters.submit(std::move(first), std::move(replied));
+}
+
+}  // namespace
+
+void submit_and_record(volumes::Backend& backend, MounterClient& mounters, internal::MountJob job,
+                       MounterClient::Callback done) {
+  const internal::VolumeDevice* const device = exposed_device(job);
+  if (device == nullptr)
+    mounters.submit(std::move(job), std::move(done));
+  else if (job.stage().target().kind() == internal::KubeletTarget::BLOCK_STAGING ||
+           job.publish().target().kind() == internal::KubeletTarget::POD_DEVICE)
+    submit_block(backend, mounters, job, *device, std::move(done));
+  else
+    submit_file_system(backend, mounters, job, *device, std::move(done));
+}
+
+}  // namespace lvmd::mounts
