@@ -1,5 +1,6 @@
 # Restricts the permissions of rbac.yaml to one node. A reconciler can only write LogicalVolumes of
-# the node to which its token is bound, without their spec, and only the annotations
+# the node to which its token is bound: its own finalizer, label and annotations, and the status, with
+# the object's UID as the handle. It can also write the annotations
 # capacity.topolvm.io/* and capacity.topolvm.cybozu.com/* of this Node. So a compromised reconciler
 # cannot change the volumes of other nodes.
 #
@@ -56,6 +57,26 @@ spec:
       expression: >-
         variables.newAnnotations.filter(key, !key.startsWith('capacity.topolvm.io/')
         && !key.startsWith('capacity.topolvm.cybozu.com/'))
+    - name: isVolumeUpdate
+      expression: "!variables.isNode && variables.isUpdate"
+    - name: oldHandle
+      expression: >-
+        variables.isVolumeUpdate && has(oldObject.status) && has(oldObject.status.volumeID)
+        ? oldObject.status.volumeID : ''
+    - name: newHandle
+      expression: >-
+        variables.isVolumeUpdate && has(object.status) && has(object.status.volumeID)
+        ? object.status.volumeID : ''
+    - name: oldLabels
+      expression: "variables.isUpdate && has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+    - name: newLabels
+      expression: "variables.isUpdate && has(object.metadata.labels) ? object.metadata.labels : {}"
+    - name: oldFinalizers
+      expression: "variables.isUpdate && has(oldObject.metadata.finalizers) ? oldObject.metadata.finalizers : []"
+    - name: newFinalizers
+      expression: "variables.isUpdate && has(object.metadata.finalizers) ? object.metadata.finalizers : []"
+    - name: ownFinalizer
+      expression: request.resource.group + '/logicalvolume'
   validations:
     - expression: variables.node != ''
       reason: Forbidden
@@ -76,6 +97,35 @@ spec:
         || (has(object.spec) == has(oldObject.spec) && (!has(object.spec) || object.spec == oldObject.spec))
       reason: Forbidden
       message: lvmd-reconciler may not change the spec of a LogicalVolume
+    # The handle selects the volume that csi-controller clones, expands and deletes.
+    - expression: >-
+        !variables.isVolumeUpdate || variables.newHandle == variables.oldHandle
+        || (variables.oldHandle == '' && variables.newHandle == oldObject.metadata.uid)
+      reason: Forbidden
+      message: >-
+        lvmd-reconciler may set status.volumeID only to the object's UID, and may neither change nor
+        clear it
+    # csi-controller reads annotations, and the garbage collector acts on owners and finalizers.
+    - expression: >-
+        !variables.isVolumeUpdate
+        || (variables.newAnnotations.all(key, key == 'lvmd.io/device-class'
+        || key == 'lvmd.io/restore-from' || (key in variables.oldAnnotations
+        && variables.oldAnnotations[key] == variables.newAnnotations[key]))
+        && variables.oldAnnotations.all(key, key in variables.newAnnotations)
+        && variables.newLabels.all(key, key == 'app.kubernetes.io/created-by'
+        || (key in variables.oldLabels && variables.oldLabels[key] == variables.newLabels[key]))
+        && variables.oldLabels.all(key, key in variables.newLabels)
+        && variables.newFinalizers.all(key, key == variables.ownFinalizer
+        || key in variables.oldFinalizers)
+        && variables.oldFinalizers.all(key, key == variables.ownFinalizer
+        || key in variables.newFinalizers)
+        && has(object.metadata.ownerReferences) == has(oldObject.metadata.ownerReferences)
+        && (!has(object.metadata.ownerReferences)
+        || object.metadata.ownerReferences == oldObject.metadata.ownerReferences))
+      reason: Forbidden
+      message: >-
+        lvmd-reconciler may change only its own finalizer, its label and the annotations
+        lvmd.io/device-class and lvmd.io/restore-from in the metadata of a LogicalVolume
     - expression: "!variables.isNode || !variables.isUpdate || oldObject.metadata.name == variables.node"
       reason: Forbidden
       messageExpression: >-

@@ -27,7 +27,9 @@ def each_write(group: str) -> tuple[tuple[str, dict[str, Any]], ...]:
     return (
         ("", {"metadata": {"finalizers": [f"{group}/logicalvolume"],
                            "labels": {"app.kubernetes.io/created-by": "topolvm-controller"}}}),
-        ("/status", {"status": {"volumeID": "v", "code": 0, "currentSize": "1Gi"}}),
+        ("/status", {"status": {"code": 0, "currentSize": "1Gi"}}),
+        ("", {"metadata": {"annotations": {"lvmd.io/device-class": "ssd",
+                                           "lvmd.io/restore-from": "uid"}}}),
         ("", {"metadata": {"finalizers": None}}),
     )
 
@@ -82,6 +84,45 @@ class Rights(ClusterCase):
         """[R-RIGHT-2]"""
         self.assert_forbidden(self.patch(path(self.on(HERE)), {"spec": {"size": "2Gi"}}),
                               "may not change the spec of a LogicalVolume")
+
+    def test_the_handle_is_the_uid_and_stays(self) -> None:
+        """[R-RIGHT-2]"""
+        for group in GROUPS:
+            victim = self.volume("-victim", group).create({"nodeName": THERE, "size": "1Gi"})
+            volume = self.volume(group=group)
+            uid = volume.create({"nodeName": HERE, "size": "1Gi"})
+            target = path(volume, "/status")
+            self.assert_forbidden(self.patch(target, {"status": {"volumeID": victim}}), "volumeID")
+            self.assert_allowed(self.patch(target, {"status": {"volumeID": uid}}))
+            for status in ({"volumeID": victim}, {"volumeID": ""}, {"volumeID": None}, None):
+                with self.subTest(group=group, status=status):
+                    self.assert_forbidden(self.patch(target, {"status": status}), "volumeID")
+            # As after a restore of the cluster, which gives the object another UID.
+            self.assert_allowed(self.patch(target, {"status": {"volumeID": "older"}},
+                                           self.plane.admin_token.read_text()))
+            self.assert_allowed(self.patch(target, {"status": {"volumeID": "older", "code": 9}}))
+            self.assert_forbidden(self.patch(target, {"status": {"volumeID": uid}}), "volumeID")
+
+    def test_no_metadata_of_others(self) -> None:
+        """[R-RIGHT-2]"""
+        volume = self.on(HERE)
+        self.addCleanup(volume.set_finalizers)
+        volume.set_finalizers("example.com/kept")
+        volume.annotate("lvmd.io/source-volume", "kept")
+        for metadata in (
+            {"annotations": {"lvmd.io/source-volume": "victim"}},
+            {"annotations": {"lvmd.io/snapshot-mode": "online"}},
+            {"annotations": None},
+            {"labels": {"example.com/new": "yes"}},
+            {"finalizers": None},
+            {"finalizers": ["example.com/kept", "example.com/new"]},
+            {"ownerReferences": [{"apiVersion": "v1", "kind": "Node", "name": THERE, "uid": "1"}]},
+        ):
+            with self.subTest(metadata=metadata):
+                self.assert_forbidden(self.patch(path(volume), {"metadata": metadata}),
+                                      "may change only its own finalizer")
+        self.assert_allowed(self.patch(path(volume), {"metadata": {
+            "finalizers": ["example.com/kept", f"{GROUP}/logicalvolume"]}}))
 
     def test_capacity_of_the_own_node(self) -> None:
         """[R-RIGHT-3]"""
