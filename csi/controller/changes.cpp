@@ -49,6 +49,30 @@ Result<LogicalVolume> request_size(ObjectStore& store, LogicalVolume object, Byt
   }
 }
 
+// Which of the objects that name the handle has it. A node writes the status, so the status decides
+// only if nothing contradicts it.
+Result<LogicalVolume> holder_of(ObjectStore& store, const std::vector<LogicalVolume>& candidates,
+                                const std::string& handle, std::string_view field) {
+  const auto by_uid = std::ranges::find(candidates, handle, &LogicalVolume::uid);
+  if (by_uid != candidates.end()) {
+    LogicalVolume object = *by_uid;
+    object.status.volume_id = handle;
+    return object;
+  }
+  if (candidates.size() == 1) return candidates.front();
+  std::vector<LogicalVolume> confirmed;
+  for (const LogicalVolume& object : candidates) {
+    const auto recorded = store.recorded_handle(object);
+    if (!recorded) return std::unexpected(recorded.error());
+    if (*recorded == handle) confirmed.push_back(object);
+  }
+  if (confirmed.size() == 1) return confirmed.front();
+  return fail(Code::kFailedPrecondition,
+              "LogicalVolumes {} and {} both have status.volumeID \"{}\": correct one of them",
+              candidates[0].key.name, candidates[1].key.name, handle)
+      .about(field, handle);
+}
+
 }  // namespace
 
 Result<LogicalVolume> find_object(ObjectStore& store, const std::string& handle,
@@ -59,16 +83,13 @@ Result<LogicalVolume> find_object(ObjectStore& store, const std::string& handle,
   if (found.empty()) {
     auto all = store.list();
     if (!all) return std::unexpected(std::move(all.error()));
-    std::erase_if(*all, [&](const auto& object) { return object.status.volume_id != handle; });
+    std::erase_if(*all, [&](const auto& object) {
+      return object.uid != handle && object.status.volume_id != handle;
+    });
     found = std::move(*all);
   }
   if (found.empty()) return not_found(field, handle, "volume or snapshot");
-  if (found.size() > 1)
-    return fail(Code::kFailedPrecondition,
-                "LogicalVolumes {} and {} both have status.volumeID \"{}\": correct one of them",
-                found[0].key.name, found[1].key.name, handle)
-        .about(field, handle);
-  return std::move(found.front());
+  return holder_of(store, found, handle, field);
 }
 
 Result<LogicalVolume> find_volume(ObjectStore& store, const std::string& handle,

@@ -12,8 +12,8 @@
 namespace lvmd::controller {
 
 // The object with this handle. Looks at the API server when the watch has not reported it, so
-// NotFound is certain. FailedPrecondition when two objects have the handle. InvalidArgument, naming
-// `field`, when the handle is empty.
+// NotFound is certain. FailedPrecondition when two objects have an equal right to the handle.
+// InvalidArgument, naming `field`, when the handle is empty.
 [[nodiscard]] Result<reconciler::LogicalVolume> find_object(ObjectStore& store,
                                                             const std::string& handle,
                                                             std::string_view field);

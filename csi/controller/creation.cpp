@@ -69,6 +69,13 @@ class Creation {
     const bool is_own = object_->uid == own_uid_;
     if (auto same = is_own ? Status{} : plan_.check_same(*object_); !same)
       return std::unexpected(std::move(same.error()));
+    // The object stays: if it was restored from a backup of the cluster, its volume has data.
+    if (const std::string& reported = object_->status.volume_id;
+        !reported.empty() && reported != object_->uid)
+      return fail(Code::kFailedPrecondition,
+                  "status.volumeID \"{}\" of LogicalVolume {} is not its UID {}: check node {} and "
+                  "the admission policy lvmd-reconciler",
+                  reported, plan_.name, object_->uid, object_->spec.node_name);
     const Verdict verdict = creation_of(*object_);
     const bool has_failed = verdict && !*verdict;
     if (has_failed && is_own) return give_up(verdict->error());

@@ -67,7 +67,8 @@ Bytes size_of(const LogicalVolume& object) {
 }
 
 bool is_free_to_place(const VolumeRequest& request) {
-  return !request.source || reconciler::is_stored(*request.source);
+  return !request.source ||
+         (is_snapshot(*request.source) && reconciler::is_stored(*request.source));
 }
 
 Result<Bytes> size_for(const VolumeRequest& request) {

@@ -72,11 +72,22 @@ std::vector<LogicalVolume> ObjectFeed::all() const {
   return {values.begin(), values.end()};
 }
 
+std::vector<LogicalVolume> ObjectFeed::all_created() const {
+  std::vector<LogicalVolume> created = all();
+  std::set<std::string> uids;
+  for (const LogicalVolume& object : created) uids.insert(object.uid);
+  std::erase_if(created, [&](const LogicalVolume& object) {
+    const std::string& handle = object.status.volume_id;
+    return handle.empty() || (handle != object.uid && uids.contains(handle));
+  });
+  return created;
+}
+
 std::vector<LogicalVolume> ObjectFeed::with_handle(const std::string& handle) const {
   const std::lock_guard lock{mutex_};
   std::vector<LogicalVolume> found;
   for (const LogicalVolume& object : std::views::values(objects_))
-    if (object.status.volume_id == handle) found.push_back(object);
+    if (object.uid == handle || object.status.volume_id == handle) found.push_back(object);
   return found;
 }
 

@@ -57,7 +57,9 @@ class ObjectFeed {
   // As last reported.
   [[nodiscard]] std::optional<reconciler::LogicalVolume> get(const std::string& name) const;
   [[nodiscard]] std::vector<reconciler::LogicalVolume> all() const;
-  // The objects with this status.volumeID.
+  // The objects that have a status.volumeID, unless it is the UID of another object [C-OBJ-3].
+  [[nodiscard]] std::vector<reconciler::LogicalVolume> all_created() const;
+  // The objects that have `handle` as their UID or as their status.volumeID.
   [[nodiscard]] std::vector<reconciler::LogicalVolume> with_handle(const std::string& handle) const;
 
   // Follows an object, which need not exist, from now on.

@@ -48,6 +48,11 @@ class ObjectStore {
   // All objects. Never a part of them.
   [[nodiscard]] virtual Result<std::vector<reconciler::LogicalVolume>> list() = 0;
 
+  // The handle in the PersistentVolume or VolumeSnapshotContent of the object, which no node can
+  // write. Empty: there is none.
+  [[nodiscard]] virtual Result<std::string> recorded_handle(
+      const reconciler::LogicalVolume& object) = 0;
+
   // kAlreadyExists: there is an object of that name.
   [[nodiscard]] virtual Result<reconciler::LogicalVolume> create(const NewObject& object) = 0;
 

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <limits>
 #include <tuple>
 
 #include "lvmd/base/reason.hpp"
@@ -50,7 +51,7 @@ std::vector<Candidate> candidates(const std::optional<std::vector<std::string>>&
 std::optional<std::int64_t> capacity_of(const StorageNode& node, std::string_view device_class) {
   const auto found = node.capacities.find(device_class.empty() ? kDefaultClass : device_class);
   if (found == node.capacities.end()) return std::nullopt;
-  return found->second;
+  return std::max<std::int64_t>(found->second, 0);
 }
 
 Result<std::optional<std::vector<std::string>>> permitted_nodes(
@@ -102,7 +103,8 @@ FreeCapacity free_capacity(const std::optional<std::string>& node,
   for (const StorageNode& one : nodes) {
     if (node && *node != one.name) continue;
     const std::int64_t capacity = capacity_of(one, device_class).value_or(0);
-    free.total += capacity;
+    // A node can report any number.
+    free.total += std::min(capacity, std::numeric_limits<std::int64_t>::max() - free.total);
     free.largest = std::max(free.largest, capacity);
   }
   return free;

@@ -22,10 +22,10 @@ std::string source_of(const LogicalVolume& snapshot, const ObjectStore& store) {
 
 std::vector<LogicalVolume> snapshots_of(const api::ListSnapshotsRequest& request,
                                         const ObjectStore& store) {
-  std::vector<LogicalVolume> all = store.seen().all();
+  std::vector<LogicalVolume> all = store.seen().all_created();
   std::erase_if(all, [&](const LogicalVolume& object) {
     const std::string& handle = object.status.volume_id;
-    if (!is_snapshot(object) || handle.empty()) return true;
+    if (!is_snapshot(object)) return true;
     if (!request.snapshot_id().empty() && handle != request.snapshot_id()) return true;
     return !request.source_volume_id().empty() &&
            source_of(object, store) != request.source_volume_id();

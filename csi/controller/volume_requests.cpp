@@ -59,10 +59,8 @@ Result<VolumeRequest> check(const api::CreateVolumeRequest& request, ObjectStore
 
 // Volumes that a call has returned or will return.
 std::vector<LogicalVolume> volumes_of(const ObjectStore& store) {
-  std::vector<LogicalVolume> all = store.seen().all();
-  std::erase_if(all, [](const LogicalVolume& object) {
-    return is_snapshot(object) || object.status.volume_id.empty();
-  });
+  std::vector<LogicalVolume> all = store.seen().all_created();
+  std::erase_if(all, [](const LogicalVolume& object) { return is_snapshot(object); });
   return all;
 }
 

@@ -7,9 +7,11 @@
 #include "csi/kube/object_requests.hpp"
 #include "csi/kube/request_pool.hpp"
 #include "reconciler/kube/http_client.hpp"
+#include "reconciler/kube/json_member.hpp"
 #include "reconciler/kube/kube_api.hpp"
 #include "reconciler/kube/object_json.hpp"
 #include "reconciler/kube/reflector.hpp"
+#include "reconciler/kube/snapshot_json.hpp"
 #include "reconciler/kube/watch_event.hpp"
 
 namespace lvmd::controller::kube {
@@ -68,6 +70,26 @@ class KubeObjectStore final : public ObjectStore {
     }
   }
 
+  Result<std::string> recorded_handle(const LogicalVolume& object) override {
+    using reconciler::kube::member;
+    using reconciler::kube::string_member;
+    const bool of_snapshot = is_snapshot(object);
+    const std::string name = of_snapshot
+                                 ? reconciler::kube::content_name(object.spec.name).value_or("")
+                                 : object.spec.name;
+    if (name.empty()) return std::string{};
+    const std::string collection = of_snapshot
+                                       ? "/apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents/"
+                                       : "/api/v1/persistentvolumes/";
+    const auto body = send({.path = collection + reconciler::kube::percent_encode(name)});
+    if (!body && body.error().code == Code::kNotFound) return std::string{};
+    if (!body) return std::unexpected(body.error());
+    const auto record = reconciler::kube::parse_response(*body);
+    if (!record) return std::unexpected(record.error());
+    return of_snapshot ? string_member(member(*record, "status"), "snapshotHandle")
+                       : string_member(member(member(*record, "spec"), "csi"), "volumeHandle");
+  }
+
   Result<LogicalVolume> create(const NewObject& object) override {
     const auto response = requests_.send({.method = "POST",
                                           .path = reconciler::kube::volumes_path(driver_.group()),
@@ -112,7 +134,11 @@ class KubeObjectStore final : public ObjectStore {
   }
 
   Result<std::string> send(const HttpRequest& request) {
-    auto body = reconciler::kube::body_of(requests_.send(request));
+    auto response = requests_.send(request);
+    if (response && response->status == 404 && !is_missing_object(response->body))
+      return fail(Code::kUnavailable, "the API server does not serve {}: check its definition",
+                  request.path);
+    auto body = reconciler::kube::body_of(std::move(response));
     if (!body) return std::unexpected(to_store_error(std::move(body.error())));
     return body;
   }

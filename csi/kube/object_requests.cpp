@@ -61,4 +61,9 @@ bool is_already_exists(std::string_view text) {
   return response && string_member(*response, "reason") == "AlreadyExists";
 }
 
+bool is_missing_object(std::string_view text) {
+  const auto response = reconciler::kube::parse_response(text);
+  return response && !string_member(member(*response, "details"), "name").empty();
+}
+
 }  // namespace lvmd::controller::kube

@@ -30,4 +30,7 @@ namespace lvmd::controller::kube {
 // object, such as a quota, has changed.
 [[nodiscard]] bool is_already_exists(std::string_view text);
 
+// A 404 names the object that does not exist. Any other 404 is about the kind, or from a proxy.
+[[nodiscard]] bool is_missing_object(std::string_view text);
+
 }  // namespace lvmd::controller::kube

@@ -20,8 +20,8 @@ std::optional<Error> check_volume_id(const LogicalVolume& desired) {
   if (volume_id.empty() || volume_id == desired.uid) return std::nullopt;
   return make_error(Code::kFailedPrecondition,
                     "status.volumeID \"{}\" is not this object's volume \"{}\": neither is "
-                    "changed; clear status.volumeID if it was copied here",
-                    volume_id, desired.uid)
+                    "changed; to delete the object and keep the volume, set the annotation {}",
+                    volume_id, desired.uid, kAbandonAnnotation)
       .because(own_reason::kForeignVolumeId);
 }
 

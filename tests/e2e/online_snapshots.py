@@ -68,11 +68,11 @@ class OnlineSnapshots:
                     "metadata": {"name": snapshot.replace("snapshot", "snapcontent", 1)},
                     "spec": {"volumeSnapshotClassName": CLASS}})
 
-    def persistent_volume(self, name: str, claim: str) -> None:
+    def persistent_volume(self, name: str, claim: str, handle: str = "") -> None:
         """The PersistentVolume of that name, of the claim shop/`claim`."""
         self.apply({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name},
                     "spec": {"capacity": {"storage": "64Mi"}, "accessModes": ["ReadWriteOnce"],
-                             "csi": {"driver": "topolvm.io", "volumeHandle": name},
+                             "csi": {"driver": "topolvm.io", "volumeHandle": handle or name},
                              "claimRef": {"namespace": "shop", "name": claim}}})
 
     def apply(self, manifest: dict[str, Any]) -> None:

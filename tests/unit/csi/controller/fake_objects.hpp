@@ -36,6 +36,8 @@ class FakeObjects final : public ObjectStore {
   // Its further writes after each one, in order.
   std::vector<Reconciler> afterwards;
   std::vector<StorageNode> known_nodes{{.name = "n1", .capacities = {{"00default", 1LL << 40}}}};
+  // The results of recorded_handle(), by spec.name.
+  std::map<std::string, std::string> recorded;
   bool ready = true;
   // The watch reports nothing while it is set, as if it were late.
   bool watch_is_late = false;
@@ -64,6 +66,12 @@ class FakeObjects final : public ObjectStore {
     all.reserve(objects_.size());
     for (const auto& [name, object] : objects_) all.push_back(object);
     return all;
+  }
+
+  Result<std::string> recorded_handle(const reconciler::LogicalVolume& object) override {
+    const std::lock_guard lock{mutex_};
+    if (auto failed = begin("recorded_handle", object.key.name)) return std::unexpected(*failed);
+    return recorded[object.spec.name];
   }
 
   Result<reconciler::LogicalVolume> create(const NewObject& wanted) override {

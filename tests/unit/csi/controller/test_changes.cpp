@@ -55,11 +55,34 @@ TEST_CASE("a handle that nothing has is NOT_FOUND only if all objects are known 
   store.failures.insert({"list", make_error(Code::kUnavailable, "no answer")});
   CHECK(code_of(find_object(store, "other", "volume_id")) == "UNAVAILABLE");
   CHECK(code_of(find_object(store, "", "volume_id")) == "INVALID_ARGUMENT");
+}
+
+TEST_CASE("no status takes a handle from the object with that UID [C-OBJ-3]", "[csi][controller]") {
+  FakeObjects store;
+  store.watch_is_late = GENERATE(false, true);
   store.add(sample_volume());
-  LogicalVolume twin = sample_volume("twin");
-  twin.status.volume_id = "uid-of-pvc-1";
-  store.add(twin);
-  CHECK(code_of(find_volume(store, "uid-of-pvc-1")) == "FAILED_PRECONDITION");
+  LogicalVolume forged = sample_volume("forged");
+  forged.status.volume_id = "uid-of-pvc-1";
+  store.add(forged);
+  CHECK(find_volume(store, "uid-of-pvc-1").value().key.name == "pvc-1");
+  CHECK(find_volume(store, "uid-of-forged").value().status.volume_id == "uid-of-forged");
+  if (!store.watch_is_late) CHECK(store.seen().all_created().size() == 1);
+}
+
+TEST_CASE("an object that was created again keeps its handle [C-OBJ-3]", "[csi][controller]") {
+  FakeObjects store;
+  LogicalVolume object = sample_volume();
+  object.status.volume_id = "older";
+  store.add(object);
+  CHECK(find_volume(store, "older").value().key.name == "pvc-1");
+  LogicalVolume forged = sample_volume("forged");
+  forged.status.volume_id = "older";
+  store.add(forged);
+  CHECK(code_of(find_volume(store, "older")) == "FAILED_PRECONDITION");
+  store.recorded["pvc-1"] = "older";
+  CHECK(find_volume(store, "older").value().key.name == "pvc-1");
+  store.failures.insert({"recorded_handle", make_error(Code::kUnavailable, "no answer")});
+  CHECK(code_of(find_volume(store, "older")) == "UNAVAILABLE");
 }
 
 TEST_CASE("a volume is not a snapshot, nor the other way round [C-OBJ-6]", "[csi][controller]") {

@@ -210,3 +210,25 @@ TEST_CASE("a snapshot is created on the node of its volume, once [C-SNAP-1]", "[
   request.source = sample_volume("pvc-2");
   CHECK(code_of(create_snapshot(store, request, long_limit())) == "ALREADY_EXISTS");
 }
+
+TEST_CASE("only the object's UID becomes a handle [C-CREATE-5]", "[csi][controller]") {
+  FakeObjects store;
+  store.reconciler = [](LogicalVolume& object) {
+    object.status.volume_id = "uid-of-victim";
+    return true;
+  };
+  const SnapshotRequest snapshot{.key = {.name = "snapshot-1"}, .source = sample_volume()};
+  for (int call = 0; call < 2; ++call) {
+    CHECK(code_of(create_volume(store, request_for(), long_limit())) == "FAILED_PRECONDITION");
+    CHECK(code_of(create_snapshot(store, snapshot, long_limit())) == "FAILED_PRECONDITION");
+  }
+  CHECK(store.requests == Requests{"create pvc-1", "create snapshot-1"});
+}
+
+TEST_CASE("no status moves the clone of a volume to another node [C-PLACE-4]",
+          "[csi][controller]") {
+  VolumeRequest request = request_for("clone");
+  request.source = sample_volume();
+  request.source->status.snapshot = stored_snapshot().status.snapshot;
+  CHECK_FALSE(is_free_to_place(request));
+}

@@ -85,3 +85,11 @@ TEST_CASE("the free capacity is that of a class, on one node or on all [C-CAPA-1
   CHECK(free_capacity(std::nullopt, nodes, "ssd").total == 30);
   CHECK(free_capacity(std::nullopt, nodes, "ssd").largest == 20);
 }
+
+TEST_CASE("no node hides the capacity of the others [C-CAPA-1]", "[csi][controller]") {
+  for (const std::int64_t reported : {INT64_MIN, INT64_MAX}) {
+    const std::vector<StorageNode> both{{.name = "n1", .capacities = {{"ssd", reported}}},
+                                        {.name = "n2", .capacities = {{"ssd", 20}}}};
+    CHECK(free_capacity(std::nullopt, both, "ssd").total >= 20);
+  }
+}

@@ -71,3 +71,9 @@ TEST_CASE("only one kind of conflict means that the object exists [C-KUBE-1]", "
   CHECK_FALSE(is_already_exists(R"({"kind": "Status", "reason": "Conflict"})"));
   CHECK_FALSE(is_already_exists("no JSON"));
 }
+
+TEST_CASE("only a 404 that names the object means that it is gone [C-WAIT-6]", "[csi][kube]") {
+  CHECK(is_missing_object(R"({"reason": "NotFound", "details": {"name": "pvc-1"}})"));
+  CHECK_FALSE(is_missing_object(R"({"reason": "NotFound", "details": {}})"));
+  CHECK_FALSE(is_missing_object("404 page not found"));
+}
