@@ -140,6 +140,11 @@ class Creation {
 };
 
 Result<NewObject> plan_volume(const ObjectStore& store, const VolumeRequest& request) {
+  // Only for a new object: the deletion of a stored snapshot waits for one that exists.
+  if (request.source && request.source->removal_wanted)
+    return fail(Code::kNotFound, "the source, LogicalVolume {}, is being deleted",
+                request.source->key.name)
+        .because(reason::kSourceNotFound);
   const auto size = size_for(request);
   if (!size) return std::unexpected(size.error());
   if (!is_free_to_place(request)) {

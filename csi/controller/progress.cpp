@@ -90,6 +90,12 @@ Verdict growth_of(const LogicalVolume& object, reconciler::Bytes size,
 }
 
 Verdict removal_of(const LogicalVolume& object, const LogicalVolume& before) {
+  // A restore can take hours, and a call that waits occupies one of the sidecar's few workers.
+  const Condition* const deleted =
+      reconciler::find_condition(object.status.conditions, reconciler::kSnapshotDeletedType);
+  if (deleted != nullptr && deleted->reason == reconciler::camel_case(reason::kRestoreUnderWay))
+    return std::unexpected(make_error(Code::kFailedPrecondition, "snapshot {} is in use: {}",
+                                      object.key.name, deleted->message));
   if (!has_new_failure(object, before)) return std::nullopt;
   return std::unexpected(failure_of(object, code_of(object.status)));
 }

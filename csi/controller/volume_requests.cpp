@@ -15,18 +15,14 @@ namespace {
 
 using reconciler::LogicalVolume;
 
-// The object that the volume gets its content from. A source that is being deleted counts as gone.
+// The object that the volume gets its content from.
 Result<LogicalVolume> find_source(const api::VolumeContentSource& source, ObjectStore& store) {
   if (!source.has_snapshot() && !source.has_volume())
     return fail(Code::kInvalidArgument,
                 "volume_content_source has neither snapshot nor volume: set one");
-  auto found = source.has_snapshot()
-                   ? find_snapshot(store, source.snapshot().snapshot_id(), "snapshot_id")
-                   : find_volume(store, source.volume().volume_id(), "volume_id");
-  if (found && found->removal_wanted)
-    return fail(Code::kNotFound, "the source, LogicalVolume {}, is being deleted", found->key.name)
-        .because(reason::kSourceNotFound);
-  return found;
+  return source.has_snapshot()
+             ? find_snapshot(store, source.snapshot().snapshot_id(), "snapshot_id")
+             : find_volume(store, source.volume().volume_id(), "volume_id");
 }
 
 Result<VolumeRequest> check(const api::CreateVolumeRequest& request, ObjectStore& store,

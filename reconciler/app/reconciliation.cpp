@@ -38,7 +38,7 @@ Reconciliation::Reconciliation(VolumeStore& store, VolumeService& service, Objec
       mode_(mode),
       online_(online),
       volumes_(store, service, progress_),
-      snapshots_(online_, service, progress_),
+      snapshots_(online_, store, service, progress_),
       writer_(store, progress_, volumes_, snapshots_, uses) {}
 
 // The observed state belongs to another object, or to an earlier version of this one.

@@ -124,6 +124,30 @@ Catalog make_catalog(const FolderReading& reading, const StateContents& state,
   return catalog;
 }
 
+std::vector<LogicalVolume> find_copies(const Catalog& catalog, const StateContents& state,
+                                       const LogicalVolume& source) {
+  // restic accepts the beginning of a snapshot's id.
+  const auto is_its_backup = [&source](const std::string& id) {
+    const auto& backup = source.status.snapshot;
+    return !id.empty() && (id == source.uid || (backup && backup->snapshot_id.starts_with(id)));
+  };
+  std::vector<LogicalVolume> copies;
+  for (const auto& [key, object] : catalog.objects) {
+    const auto& requested = object.spec.restore_from;
+    if ((key.group == source.key.group && source_name(object) == source.key.name) ||
+        is_its_backup(object.restore_from) || (requested && is_its_backup(requested->snapshot_id)))
+      copies.push_back(object);
+  }
+  for (const auto& [key, record] : state.records) {
+    if (catalog.objects.contains(key) || !is_its_backup(record.restore_from)) continue;
+    LogicalVolume& object = copies.emplace_back(object_without_document(key));
+    apply_record(object, record);
+    if (const auto status = state.statuses.find(key); status != state.statuses.end())
+      object.status = status->second;
+  }
+  return copies;
+}
+
 std::size_t count_wanted(const FolderReading& reading, const StateContents& state,
                          const std::string& node_name) {
   const Documents documents = by_identity(reading);

@@ -41,6 +41,12 @@ struct Catalog {
 [[nodiscard]] Catalog make_catalog(const FolderReading& reading, const StateContents& state,
                                    const Situation& situation, Gaps& gaps);
 
+// The objects whose document or record names `source` or its backup. A record counts even while its
+// document is missing or cannot be read [R-ONLINE-15].
+[[nodiscard]] std::vector<LogicalVolume> find_copies(const Catalog& catalog,
+                                                     const StateContents& state,
+                                                     const LogicalVolume& source);
+
 // The number of this node's objects in the documents that are not to be removed [R-DIR-6].
 [[nodiscard]] std::size_t count_wanted(const FolderReading& reading, const StateContents& state,
                                        const std::string& node_name);

@@ -103,6 +103,11 @@ class WatchedFolder final : public DirectoryStore {
     return names;
   }
 
+  Result<std::vector<LogicalVolume>> copies_of(const LogicalVolume& source) override {
+    const std::lock_guard lock{mutex_};
+    return find_copies(catalog_, state_, source);
+  }
+
   std::string owner() const override { return owner_; }
 
   std::optional<LogicalVolume> get(const Key& key) const override {

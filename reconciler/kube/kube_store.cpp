@@ -74,6 +74,11 @@ class KubeStore final : public VolumeStore {
     return list_volume_names(lister_);
   }
 
+  Result<std::vector<LogicalVolume>> copies_of(const LogicalVolume& source) override {
+    const std::lock_guard lock{lister_mutex_};
+    return list_copies(lister_, source.key);
+  }
+
   // The UID is unique: a Node of another cluster or host has another one, and so has a Node that is
   // created again under the same name.
   std::string owner() const override {

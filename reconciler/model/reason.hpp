@@ -26,6 +26,7 @@ inline constexpr std::string_view kInvalidStorage = "INVALID_STORAGE";
 inline constexpr std::string_view kNoCredentials = "NO_CREDENTIALS";
 inline constexpr std::string_view kForeignRepository = "FOREIGN_REPOSITORY";
 inline constexpr std::string_view kSourceReplaced = "SOURCE_REPLACED";
+inline constexpr std::string_view kSourceDeleted = "SOURCE_DELETED";
 inline constexpr std::string_view kSourceNotStored = "SOURCE_NOT_STORED";
 inline constexpr std::string_view kRestoreUnknown = "RESTORE_UNKNOWN";
 inline constexpr std::string_view kForeignSnapshot = "FOREIGN_SNAPSHOT";

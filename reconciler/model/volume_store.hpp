@@ -53,6 +53,11 @@ class VolumeStore {
   // without a filter. An Error when any can be missing.
   [[nodiscard]] virtual Result<std::set<std::string>> all_volume_names() = 0;
 
+  // The objects of all nodes and in all states that name `source`, or its backup, as their content.
+  // Includes every such object that existed before the call. An Error when any can be missing.
+  [[nodiscard]] virtual Result<std::vector<LogicalVolume>> copies_of(
+      const LogicalVolume& source) = 0;
+
   // The owner mark of volumes that are created for this store and this node [R-LEDG-6]; empty while
   // it is not known.
   [[nodiscard]] virtual std::string owner() const = 0;

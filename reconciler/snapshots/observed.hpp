@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "reconciler/model/snapshot_class.hpp"
 #include "reconciler/model/transfer.hpp"
@@ -36,6 +37,8 @@ struct SnapshotObserved {
   bool retry_due = false;
   // RemoveLV of a stored snapshot's volume returned OK or NOT_FOUND.
   bool cleaned = false;
+  // After FindCopies.
+  std::optional<std::vector<LogicalVolume>> copies{};
 };
 
 }  // namespace lvmd::reconciler

@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "lvmd/base/reason.hpp"
 #include "reconciler/model/reason.hpp"
 
 namespace lvmd::reconciler {
@@ -52,6 +53,25 @@ Error incomplete_backup(std::string_view whose, const SnapshotStatus& snapshot) 
       .because(own_reason::kForeignSnapshot);
 }
 
+bool has_deletion_begun(const Source& source) {
+  return source.snapshot && is_ours(*source.snapshot) &&
+         source.snapshot->operation == Operation::kDelete;
+}
+
+bool needs_backup(const LogicalVolume& copy, const std::string& backup_id) {
+  const bool is_decided = !copy.restore_from.empty();
+  const bool has_other_source =
+      is_decided && !source_name(copy).empty() && copy.restore_from != backup_id;
+  if (copy.removal_wanted || has_other_source) return false;
+  if (const auto& transfer = copy.status.snapshot)
+    return transfer->operation == Operation::kRestore &&
+           transfer->phase != SnapshotPhase::kSucceeded;
+  if (has_volume(copy)) return false;
+  // Without a decision, its node may have read the source and be about to write one.
+  const Condition* const ready = find_condition(copy.status.conditions, kReadyType);
+  return is_decided || ready == nullptr || ready->reason != camel_case(own_reason::kSourceDeleted);
+}
+
 }  // namespace
 
 bool is_online(const std::optional<SnapshotClass>& snapshot_class) {
@@ -59,14 +79,19 @@ bool is_online(const std::optional<SnapshotClass>& snapshot_class) {
 }
 
 bool should_restore(const Source& source, const std::optional<SnapshotClass>& snapshot_class) {
-  const bool may_be_stored = !source.snapshot || is_stored_backup(*source.snapshot);
-  return may_be_stored && is_online(snapshot_class);
+  if (!source.snapshot) return is_online(snapshot_class);
+  return is_stored_backup(*source.snapshot) || has_deletion_begun(source);
 }
 
 std::optional<Error> check_restore_source(const LogicalVolume& desired, const Source& source,
                                           Bytes wanted) {
   if (auto wrong = check_identity(desired, source)) return wrong;
   const std::string& name = source_name(desired);
+  if (desired.restore_from.empty() && has_deletion_begun(source))
+    return make_error(Code::kNotFound,
+                      "the backup of {} \"{}\" is being deleted: use another source",
+                      field_of_source(desired), name)
+        .because(own_reason::kSourceDeleted);
   if (!source.size)
     return make_error(Code::kUnavailable, "{} \"{}\" has no volume yet", field_of_source(desired),
                       name)
@@ -86,6 +111,10 @@ std::optional<Error> check_stored(const LogicalVolume& desired, const Source& so
   if (auto unusable = check_source_snapshot(desired, source)) return unusable;
   const auto& snapshot = source.snapshot;
   if (snapshot && is_stored_backup(*snapshot)) return std::nullopt;
+  // The restore was decided before the deletion began, so the deletion waits for it.
+  if (has_deletion_begun(source) && snapshot->phase == SnapshotPhase::kPending &&
+      !snapshot->repository.empty() && !snapshot->snapshot_id.empty())
+    return std::nullopt;
   std::string state = "not started";
   if (snapshot && snapshot->operation == Operation::kDelete)
     state = "being deleted";
@@ -148,10 +177,28 @@ std::optional<Error> check_removal(const LogicalVolume& desired, const OnlineRul
   }
   if (has_succeeded && (snapshot->repository.empty() || snapshot->backup_id.empty()))
     return incomplete_backup("status.snapshot", *snapshot);
+  if (!snapshot->repository.empty() && snapshot->backup_id != desired.uid)
+    return make_error(Code::kFailedPrecondition,
+                      "status.snapshot.backupID \"{}\" is not this object's \"{}\", so that backup "
+                      "is not deleted: correct the field, or set the annotation {}",
+                      snapshot->backup_id, desired.uid, kAbandonAnnotation)
+        .because(own_reason::kForeignSnapshot);
   if (online.enabled || snapshot->repository.empty()) return std::nullopt;
   return online_snapshots_off(
       fmt::format("repository {} may contain a backup of this object, which must be deleted first",
                   snapshot->repository));
+}
+
+std::optional<Error> check_copies(const LogicalVolume& desired,
+                                  const std::vector<LogicalVolume>& copies) {
+  for (const LogicalVolume& copy : copies)
+    if (needs_backup(copy, desired.uid))
+      return make_error(
+                 Code::kUnavailable,
+                 "LogicalVolume {} needs this backup: wait until it is restored, or delete it",
+                 copy.key.name)
+          .because(lvmd::reason::kRestoreUnderWay);
+  return std::nullopt;
 }
 
 std::optional<Error> check_stored_backup(const LogicalVolume& desired) {

@@ -1,10 +1,11 @@
 // Whether an object is stored in a repository, or restored from one. Rules: R-ONLINE-1 to
-// R-ONLINE-5, R-ONLINE-13, R-ONLINE-14.
+// R-ONLINE-5, R-ONLINE-13 to R-ONLINE-16.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "reconciler/model/logical_volume.hpp"
 #include "reconciler/model/snapshot_class.hpp"
@@ -28,7 +29,7 @@ struct OnlineRules {
 [[nodiscard]] bool is_online(const std::optional<SnapshotClass>& snapshot_class);
 
 // The volume is restored from the backup of `source`, which has that class, and not created as a
-// snapshot of the source's volume [R-ONLINE-2].
+// snapshot of the source's volume. A source that is stored needs no class [R-ONLINE-2].
 [[nodiscard]] bool should_restore(const Source& source,
                                   const std::optional<SnapshotClass>& snapshot_class);
 
@@ -54,6 +55,11 @@ struct OnlineRules {
 // cannot delete.
 [[nodiscard]] std::optional<Error> check_removal(const LogicalVolume& desired,
                                                  const OnlineRules& online);
+
+// Why the backup of `desired` has to stay: Unavailable, naming the first of `copies` that is
+// restored from it, or may be [R-ONLINE-15].
+[[nodiscard]] std::optional<Error> check_copies(const LogicalVolume& desired,
+                                                const std::vector<LogicalVolume>& copies);
 
 // Why the local volume of a backup has to stay although status.snapshot is Succeeded [R-ONLINE-13].
 [[nodiscard]] std::optional<Error> check_stored_backup(const LogicalVolume& desired);

@@ -76,10 +76,14 @@ Step name_repository_of_restore(const LogicalVolume& desired, const VolumeObserv
 }
 
 // isPersistentVolumeReady(): the PersistentVolume of the object's spec.name must exist.
-std::optional<Step> settle_volume(const LogicalVolume& desired, const SnapshotObserved& observed) {
+std::optional<Step> settle_volume(const LogicalVolume& desired, const SnapshotObserved& observed,
+                                  const VolumeObserved& volume) {
   if (observed.online.gate == RestoreGate::kVolumeId) return std::nullopt;
   if (!observed.persistent_volume) return FindPersistentVolume{desired.spec.name};
   if (observed.persistent_volume->found) return std::nullopt;
+  // If the claim was deleted meanwhile, the source's deletion would wait for ever [R-ONLINE-16].
+  if (!volume.source) return FindSource{};
+  if (volume.source->removal_wanted) return std::nullopt;
   Error error =
       desired.spec.name.empty()
           ? make_error(
@@ -107,7 +111,7 @@ Step plan_start(const LogicalVolume& desired, const SnapshotObserved& observed,
                 const VolumeObserved& volume) {
   const SnapshotStatus& now = *desired.status.snapshot;
   if (now.operation == Operation::kRestore)
-    if (auto step = settle_volume(desired, observed)) return std::move(*step);
+    if (auto step = settle_volume(desired, observed, volume)) return std::move(*step);
   if (now.repository.empty())
     return now.operation == Operation::kRestore
                ? name_repository_of_restore(desired, volume)
@@ -202,13 +206,32 @@ Step plan_existing(const LogicalVolume& desired, const SnapshotObserved& observe
       report_of(desired, pending_backup(desired, observed.own_class->found->storage))};
 }
 
+// The step while a restore needs the backup. Absent: none does [R-ONLINE-15].
+std::optional<Step> settle_copies(const LogicalVolume& desired, const SnapshotObserved& observed,
+                                  const VolumeObserved& volume) {
+  if (!observed.copies) return FindCopies{};
+  auto needed = check_copies(desired, *observed.copies);
+  if (!needed) return std::nullopt;
+  const SnapshotStatus& now = *desired.status.snapshot;
+  if (now.operation == Operation::kBackup && now.phase != SnapshotPhase::kSucceeded) {
+    Step step = plan_transfer(desired, observed, volume);
+    if (get_kind<Nothing>(step) == nullptr) return step;
+  }
+  return TransferUnmet{std::move(*needed)};
+}
+
 // What has to be done before the volume of an object is removed. Absent: nothing [R-ONLINE-8].
 std::optional<Step> plan_before_removal(const LogicalVolume& desired,
                                         const SnapshotObserved& observed,
                                         const VolumeObserved& volume) {
   const auto& snapshot = desired.status.snapshot;
+  if (!snapshot || !is_ours(*snapshot)) return std::nullopt;
+  const bool is_about_to_delete =
+      snapshot->operation == Operation::kDelete && snapshot->phase == SnapshotPhase::kPending;
+  if (snapshot->operation == Operation::kBackup || is_about_to_delete)
+    if (auto step = settle_copies(desired, observed, volume)) return step;
   // Without a repository no transfer was started.
-  if (!snapshot || !is_ours(*snapshot) || snapshot->repository.empty()) return std::nullopt;
+  if (snapshot->repository.empty()) return std::nullopt;
   if (snapshot->operation == Operation::kDelete) {
     if (snapshot->phase == SnapshotPhase::kSucceeded) return std::nullopt;
     return plan_transfer(desired, observed, volume);
@@ -232,6 +255,7 @@ std::variant<bool, Step> decide_restore(const LogicalVolume& desired,
   if (!desired.restore_from.empty() || desired.spec.restore_from) return true;
   if (desired.spec.source.empty() || volume.size) return false;
   if (!volume.source) return Step{FindSource{}};
+  if (should_restore(*volume.source, std::nullopt)) return true;
   if (!volume.source->is_snapshot) return false;  // It has no snapshot class.
   if (!observed.source_class) return Step{FindSnapshotClass{.of_source = true}};
   if (is_online(observed.source_class->found))

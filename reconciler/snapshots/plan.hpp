@@ -1,6 +1,6 @@
 // Which step an object's backup, its restore, or the deletion of its backup needs next: the flow
 // around the states of status.snapshot (snapshots/snapshot_status.hpp). Rules: R-ONLINE-2 to
-// R-ONLINE-10, R-ONLINE-13, R-ONLINE-14. Pure.
+// R-ONLINE-10, R-ONLINE-13 to R-ONLINE-16. Pure.
 #pragma once
 
 #include "reconciler/model/logical_volume.hpp"

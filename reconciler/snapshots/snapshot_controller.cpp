@@ -8,9 +8,9 @@
 
 namespace lvmd::reconciler {
 
-SnapshotController::SnapshotController(const OnlineServices& services, VolumeService& service,
-                                       ObjectProgress& progress)
-    : services_(services), service_(service), progress_(progress) {
+SnapshotController::SnapshotController(const OnlineServices& services, VolumeStore& store,
+                                       VolumeService& service, ObjectProgress& progress)
+    : services_(services), store_(store), service_(service), progress_(progress) {
   reset();
 }
 
@@ -29,6 +29,8 @@ void SnapshotController::status_written(const SnapshotStatus& snapshot) {
   observed_.transfer.reset();
   observed_.transfer_unknown = observed_.retry_due = false;
   progress_.retry_at.reset();
+  // A restore may have been decided between the list and this write [R-ONLINE-15].
+  observed_.copies.reset();
 }
 
 std::optional<std::chrono::milliseconds> SnapshotController::wait_of(const Step& step) {
@@ -66,6 +68,14 @@ Status SnapshotController::run(const FindBackupLocation& step, const VolumeContr
   auto settings = services_.catalog->open_location(object(), step.storage);
   if (!settings) return std::unexpected(std::move(settings.error()));
   observed_.location_base = std::move(settings->location);
+  return {};
+}
+
+template <>
+Status SnapshotController::run(const FindCopies& /*step*/, const VolumeController& /*volume*/) {
+  auto found = store_.copies_of(object());
+  if (!found) return std::unexpected(std::move(found.error()));
+  observed_.copies = std::move(*found);
   return {};
 }
 

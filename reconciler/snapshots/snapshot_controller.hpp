@@ -21,11 +21,11 @@ inline constexpr std::chrono::seconds kProgressInterval{5};
 class SnapshotController {
  public:
   // All references must outlive the controller. The object is `progress.seen`.
-  SnapshotController(const OnlineServices& services, VolumeService& service,
+  SnapshotController(const OnlineServices& services, VolumeStore& store, VolumeService& service,
                      ObjectProgress& progress);
 
-  // Calls lvmd's TransferService or the catalog, and keeps the result in observed(). WriteReport
-  // does nothing here.
+  // Calls lvmd's TransferService, the store or the catalog, and keeps the result in observed().
+  // WriteReport does nothing here.
   [[nodiscard]] Status execute(const SnapshotStep& step, const VolumeController& volume);
 
   [[nodiscard]] const SnapshotObserved& observed() const { return observed_; }
@@ -57,6 +57,7 @@ class SnapshotController {
   [[nodiscard]] Status keep(Result<Transfer> transfer);
 
   const OnlineServices& services_;
+  VolumeStore& store_;
   VolumeService& service_;
   ObjectProgress& progress_;
   SnapshotObserved observed_;

@@ -34,6 +34,11 @@ struct FindBackupLocation {
   friend bool operator==(const FindBackupLocation&, const FindBackupLocation&) = default;
 };
 
+// Reads the objects of all nodes that have this object as their source [R-ONLINE-15].
+struct FindCopies : NoArguments {
+  static constexpr StepTraits kTraits = transfer_step("find copies").read_only();
+};
+
 // A precondition of the transfer is not met. It is reported and retried, and does not concern the
 // volume.
 struct TransferUnmet {
@@ -95,9 +100,9 @@ struct WriteReport {
 };
 
 using SnapshotStep =
-    std::variant<FindSnapshotClass, FindPersistentVolume, FindBackupLocation, TransferUnmet,
-                 StartBackup, StartRestore, DeleteBackup, FollowTransfer, CancelTransfer,
-                 AwaitTransfer, AwaitRetry, RemoveSnapshotVolume, WriteReport>;
+    std::variant<FindSnapshotClass, FindPersistentVolume, FindBackupLocation, FindCopies,
+                 TransferUnmet, StartBackup, StartRestore, DeleteBackup, FollowTransfer,
+                 CancelTransfer, AwaitTransfer, AwaitRetry, RemoveSnapshotVolume, WriteReport>;
 
 // A step of either controller.
 using Step = std::variant<VolumeStep, SnapshotStep>;

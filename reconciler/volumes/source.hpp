@@ -20,6 +20,7 @@ struct Source {
   std::string spec_name{};
   bool is_snapshot = false;
   std::optional<SnapshotStatus> snapshot{};
+  bool removal_wanted = false;
 };
 
 // Why spec.source and spec.accessType are wrong, whatever the source is: InvalidArgument, naming

@@ -92,7 +92,8 @@ Status VolumeController::run(const FindSource& /*step*/) {
                                     .uid = found->uid,
                                     .spec_name = found->spec.name,
                                     .is_snapshot = may_have_class(*found),
-                                    .snapshot = found->status.snapshot}
+                                    .snapshot = found->status.snapshot,
+                                    .removal_wanted = found->removal_wanted}
                            : Source{};
   if (found) source_ = *found;
   return {};

@@ -58,6 +58,7 @@ class RefusedSnapshots(SnapshotCase):
         self.wait_for_event(snapshot, snapshot_uid, "DeleteFailed")
         self.assertEqual(self.stored(origin), 1)
 
+        copy.delete()
         self.run_with("--online-snapshots")
         self.wait_until_gone(snapshot)
         self.assertEqual(self.stored(origin), 0)

@@ -54,6 +54,13 @@ class FakeStore : public VolumeStore {
     if (names_error) return std::unexpected(*names_error);
     return names;
   }
+  Result<std::vector<LogicalVolume>> copies_of(const LogicalVolume& /*source*/) override {
+    return find_copies();
+  }
+  // The result of copies_of().
+  std::function<Result<std::vector<LogicalVolume>>()> find_copies = [] {
+    return std::vector<LogicalVolume>{};
+  };
   std::string owner() const override { return own; }
   // The results of all_volume_names() and owner().
   std::set<std::string> names{"somebody's"};

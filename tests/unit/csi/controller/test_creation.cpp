@@ -232,3 +232,15 @@ TEST_CASE("no status moves the clone of a volume to another node [C-PLACE-4]",
   request.source->status.snapshot = stored_snapshot().status.snapshot;
   CHECK_FALSE(is_free_to_place(request));
 }
+
+TEST_CASE("a repeated call finds its volume while the source is deleted [C-CREATE-1]",
+          "[csi][controller]") {
+  FakeObjects store;
+  VolumeRequest request = request_for("clone");
+  request.source = stored_snapshot();
+  CHECK(code_of(create_volume(store, request, long_limit())) == "OK");
+  request.source->removal_wanted = true;
+  CHECK(code_of(create_volume(store, request, long_limit())) == "OK");
+  request.key.name = "late";
+  CHECK(code_of(create_volume(store, request, long_limit())) == "NOT_FOUND");
+}

@@ -111,3 +111,9 @@ TEST_CASE("a request that waits reports the condition that is not True [C-WAIT-2
                               make_condition("Ready", "False", "Unavailable", "vg0 is missing")};
   CHECK(waits_for(object) == "Ready is False (Unavailable): vg0 is missing");
 }
+
+TEST_CASE("a snapshot that a restore needs is in use [C-DELETE-2]", "[csi][controller]") {
+  LogicalVolume object = stored_snapshot();
+  object.status.conditions = {make_condition("SnapshotDeleteEnsured", "False", "RestoreUnderWay")};
+  CHECK(text_of(removal_of(object, object)) == "FAILED_PRECONDITION");
+}

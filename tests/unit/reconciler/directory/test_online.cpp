@@ -196,3 +196,25 @@ TEST_CASE("the volume of a stored snapshot is not missing [R-LEDG-2, R-ONLINE-5]
   REQUIRE(world.store().write_status(object, status).has_value());
   CHECK_FALSE(claim().has_volume);
 }
+
+TEST_CASE("the copies of a backup are known by document and by record [R-ONLINE-15]",
+          "[reconciler][directory]") {
+  DirectoryWorld world;
+  world.restart();
+  LogicalVolume source = world.make("nightly");
+  source.status.snapshot = SnapshotStatus{.snapshot_id = "4bba301e77"};
+  world.write("a.yaml", manifest("a", "  restoreFrom:\n    backup: nightly\n"));
+  world.write(
+      "b.yaml",
+      manifest(
+          "b",
+          "  restoreFrom:\n    repository: /r\n    passwordFile: /p\n    snapshotID: 4bba301e\n"));
+  world.poll();
+  CHECK(world.store().copies_of(source).value().size() == 2);
+  LogicalVolume decided = world.get("a");
+  decided.restore_from = source.uid;
+  REQUIRE(world.store().add_finalizer(decided).has_value());
+  world.write("a.yaml", "not: [closed");
+  world.poll();
+  CHECK(world.store().copies_of(source).value().size() == 2);
+}

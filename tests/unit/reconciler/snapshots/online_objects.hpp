@@ -120,8 +120,11 @@ struct Observed {
   SnapshotObserved snapshot{};
 };
 
+// As if the store had reported that the object has no copies.
 inline Step plan(const LogicalVolume& object, const Observed& observed) {
-  return reconciler::plan(object, observed.volume, observed.snapshot);
+  SnapshotObserved snapshot = observed.snapshot;
+  snapshot.copies.emplace();
+  return reconciler::plan(object, observed.volume, snapshot);
 }
 
 template <typename S>

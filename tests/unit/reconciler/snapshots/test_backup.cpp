@@ -208,3 +208,71 @@ TEST_CASE("a definition without status.snapshot causes no loop [R-KUBE-13]",
   CHECK(reconciliation.run() == ReconcileResult::kRetry);
   CHECK(world.transfers.calls.empty());
 }
+
+TEST_CASE("the deletion of a backup waits for its restores [R-ONLINE-15]", "[reconciler][online]") {
+  using Copies = std::vector<LogicalVolume>;
+  OnlineWorld world;
+  world.store.object = removed(backed_up(SnapshotPhase::kSucceeded));
+  world.catalog.classes.clear();
+  SECTION("a restore has not succeeded") {
+    world.store.find_copies = [] { return Copies{restored(SnapshotPhase::kFailed)}; };
+  }
+  SECTION("an object appears after the first list") {
+    world.store.find_copies = [&world] {
+      return world.snapshot().operation == Operation::kDelete ? Copies{new_clone()} : Copies{};
+    };
+  }
+  SECTION("the objects cannot be listed") {
+    world.store.find_copies = []() -> Result<Copies> { return fail(Code::kNotFound, "no kind"); };
+  }
+  CHECK(world.reconcile(1) == ReconcileResult::kRetry);
+  CHECK(world.transfers.calls.empty());
+  CHECK(world.condition("SnapshotDeleteEnsured").status == "False");
+  world.store.find_copies = [] {
+    return Copies{restored(SnapshotPhase::kSucceeded), removed(restored(SnapshotPhase::kRunning))};
+  };
+  CHECK(world.reconcile(2) == ReconcileResult::kWaiting);
+  CHECK(world.transfers.calls == Calls{"delete uid-s at " + kRepository});
+}
+
+TEST_CASE("a backup that a restore waits for is not cancelled [R-ONLINE-15]",
+          "[reconciler][online]") {
+  OnlineWorld world;
+  world.begin_backup();
+  world.store.object.removal_wanted = true;
+  world.store.find_copies = [] {
+    return std::vector<LogicalVolume>{restored(SnapshotPhase::kPending)};
+  };
+  CHECK(world.reconcile() == ReconcileResult::kWaiting);
+  CHECK(world.transfers.calls == Calls{"get uid-s"});
+}
+
+TEST_CASE("the backup of another object is never deleted [R-ONLINE-13]", "[reconciler][online]") {
+  OnlineWorld world;
+  world.store.object = removed(backed_up(SnapshotPhase::kSucceeded));
+  world.store.object.status.snapshot->backup_id = "uid-of-victim";
+  CHECK(world.reconcile() == ReconcileResult::kSettled);
+  CHECK(world.transfers.calls.empty());
+  CHECK(world.condition("Ready").reason == "ForeignSnapshot");
+}
+
+TEST_CASE(
+    "a volume that is not whole is awaited, a foreign one is an error [R-FAIL-1, R-FAIL-2, "
+    "R-ONLINE-6]",
+    "[reconciler][online]") {
+  const bool is_foreign = GENERATE(false, true);
+  const Error error =
+      is_foreign ? make_error(Code::kPermissionDenied, "not managed").because("VOLUME_FOREIGN")
+                 : make_error(Code::kUnavailable, "not whole").because("RESTORE_UNDER_WAY");
+  OnlineWorld world;
+  world.be_snapshot();
+  world.service.error = error;
+  CHECK(world.reconcile(1) == (is_foreign ? ReconcileResult::kRefused : ReconcileResult::kRetry));
+  CHECK(world.store.object.status.code == (is_foreign ? 7U : 0U));
+  CHECK(world.condition("Ready").reason == camel_case(error.reason));
+  world.service.error.reset();
+  world.transfers.refusal = error;
+  CHECK(world.reconcile(2) == (is_foreign ? ReconcileResult::kSettled : ReconcileResult::kRetry));
+  CHECK(world.snapshot().phase == (is_foreign ? SnapshotPhase::kFailed : SnapshotPhase::kPending));
+  CHECK(world.condition("BackupReady").reason == camel_case(error.reason));
+}

@@ -36,10 +36,8 @@ TEST_CASE(
   CHECK_FALSE(should_restore(source(kPending), kOnline));         // other phases
   CHECK_FALSE(should_restore(source(kRunning), kOnline));
   CHECK_FALSE(should_restore(source(kFailed), kOnline));
-  CHECK_FALSE(should_restore(source(kSucceeded), std::nullopt));  // not online
+  CHECK(should_restore(source(kSucceeded), std::nullopt));  // the class was deleted
   CHECK_FALSE(should_restore(snapshot_source(std::nullopt), SnapshotClass{}));
-  CHECK_FALSE(
-      should_restore(snapshot_source(transfer_status(Operation::kDelete, kSucceeded)), kOnline));
 }
 
 // ---- Creation flow

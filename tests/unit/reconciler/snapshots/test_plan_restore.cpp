@@ -13,6 +13,7 @@ using namespace lvmd::reconciler::test;
 TEST_CASE("restore: the PersistentVolume is awaited [R-ONLINE-3]", "[reconciler][online]") {
   LogicalVolume volume = restored(SnapshotPhase::kPending);
   Observed observed{.snapshot = {.online = enabled()}};
+  observed.volume.source = snapshot_source(std::nullopt);
   SECTION("spec.name is empty") {
     volume.spec.name.clear();
     observed.snapshot.persistent_volume = LookedUp<PersistentVolume>{};

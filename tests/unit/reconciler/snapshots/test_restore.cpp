@@ -14,6 +14,7 @@ TEST_CASE("a failed look-up decides nothing: nothing is created [R-ONLINE-1]",
           "[reconciler][online]") {
   OnlineWorld world;
   world.be_restored();
+  world.store.others.begin()->second.status.snapshot.reset();
   world.catalog.error = make_error(Code::kUnavailable, "API server: HTTP 403");
   CHECK(world.reconcile(1) == ReconcileResult::kRetry);
   CHECK(world.service.calls == Calls{"find ssd"});
@@ -85,4 +86,34 @@ TEST_CASE("a restore that waits for its source's backup is retried when that cha
   tracker.note(world.progress);
   CHECK(tracker.waiting_for({.name = "snapshot-1"}) == std::vector<Key>{world.store.object.key});
   CHECK(tracker.waiting_for({.name = "snapshot-2"}).empty());
+}
+
+TEST_CASE("a stored snapshot is restored without its class [R-ONLINE-2]", "[reconciler][online]") {
+  OnlineWorld world;
+  world.be_restored();
+  world.catalog.classes.clear();
+  CHECK(world.reconcile() == ReconcileResult::kWaiting);
+  CHECK(world.transfers.calls == Calls{"restore uid-r at " + kRepository});
+}
+
+TEST_CASE("a restore from a deleted source begins at once, or is refused [R-ONLINE-16]",
+          "[reconciler][online]") {
+  OnlineWorld world;
+  world.be_restored();
+  world.catalog.volumes.clear();
+  LogicalVolume& source = world.store.others.begin()->second;
+  source.removal_wanted = true;
+  SECTION("the deletion has not begun") { CHECK(world.reconcile() == ReconcileResult::kWaiting); }
+  SECTION("the deletion began after the decision") {
+    source.status.snapshot = pending_deletion(source);
+    world.store.object.restore_from = "uid-s";
+    CHECK(world.reconcile() == ReconcileResult::kWaiting);
+  }
+  SECTION("the deletion began before the decision") {
+    source.status.snapshot = pending_deletion(source);
+    CHECK(check_copies(source, {world.store.object}).has_value());
+    CHECK(world.reconcile() == ReconcileResult::kRefused);
+    CHECK(world.service.volumes.empty());
+    CHECK_FALSE(check_copies(source, {world.store.object}).has_value());
+  }
 }
