@@ -37,7 +37,7 @@ Result<StateDirectory> StateDirectory::open(const std::filesystem::path& path) {
   return StateDirectory{path, std::move(lock)};
 }
 
-void StateDirectory::load_file(const std::string& name, StateContents& contents) const {
+Status StateDirectory::load_file(const std::string& name, StateContents& contents) const {
   const std::string path = path_ / name;
   const auto text = read_file(AT_FDCWD, path, kMaxRecordSize);
   if (const auto key = key_of_record_file(name)) {
@@ -50,6 +50,11 @@ void StateDirectory::load_file(const std::string& name, StateContents& contents)
           "record {} cannot be used: {}; repair it, or remove it if the volume does not exist",
           path, record.error().message);
   } else if (const auto status_key = key_of_status_file(name)) {
+    // It may be intact, and nothing else names the repository of a stored snapshot.
+    if (!text &&
+        (text.error().code == Code::kInternal || text.error().code == Code::kPermissionDenied))
+      return fail(text.error().code, "{}; make the file readable, or remove it",
+                  text.error().message);
     auto status = text ? parse_status(*text) : std::unexpected(text.error());
     if (status)
       contents.statuses[*status_key] = std::move(*status);
@@ -57,6 +62,7 @@ void StateDirectory::load_file(const std::string& name, StateContents& contents)
       log::warning(fmt::format("status {} cannot be used and will be written again: {}", path,
                                status.error().message));
   }
+  return {};
 }
 
 Result<StateContents> StateDirectory::load() const {
@@ -64,7 +70,8 @@ Result<StateContents> StateDirectory::load() const {
   std::error_code error;
   for (std::filesystem::directory_iterator entry{path_, error}, end; !error && entry != end;
        entry.increment(error))
-    load_file(entry->path().filename(), contents);
+    if (auto loaded = load_file(entry->path().filename(), contents); !loaded)
+      return std::unexpected(std::move(loaded.error()));
   if (error)
     return fail_errno(error.value(), fmt::format("reading state directory {}", path_.native()));
   return contents;

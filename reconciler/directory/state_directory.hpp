@@ -29,6 +29,7 @@ class StateDirectory {
   // Creates the directory if it is missing, and locks it for the lifetime of the result [R-REC-6].
   [[nodiscard]] static Result<StateDirectory> open(const std::filesystem::path& path);
 
+  // An Error when the directory or a status file cannot be read [R-STAT-3].
   [[nodiscard]] Result<StateContents> load() const;
 
   // Absent before the first start.
@@ -51,7 +52,7 @@ class StateDirectory {
   StateDirectory(std::filesystem::path path, UniqueFd lock)
       : path_(std::move(path)), lock_(std::move(lock)) {}
 
-  void load_file(const std::string& name, StateContents& contents) const;
+  [[nodiscard]] Status load_file(const std::string& name, StateContents& contents) const;
 
   std::filesystem::path path_;
   UniqueFd lock_;

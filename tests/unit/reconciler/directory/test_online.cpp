@@ -218,3 +218,13 @@ TEST_CASE("the copies of a backup are known by document and by record [R-ONLINE-
   world.poll();
   CHECK(world.store().copies_of(source).value().size() == 2);
 }
+
+TEST_CASE("a status that cannot be read does not count as absent [R-STAT-3]",
+          "[reconciler][directory]") {
+  DirectoryWorld world;
+  std::filesystem::create_directory(world.state());
+  std::filesystem::create_symlink("data.status.yaml", world.state() / "data.status.yaml");
+  const auto opened = world.open();
+  REQUIRE_FALSE(opened.has_value());
+  CHECK(opened.error().message.contains("data.status.yaml"));
+}
