@@ -2,6 +2,7 @@
 // before it starts the first worker.
 #pragma once
 
+#include <csignal>
 #include <filesystem>
 #include <string_view>
 
@@ -19,6 +20,20 @@ namespace lvmd {
     const std::filesystem::path& state_directory, std::string_view volume_group) {
   return state_directory / "intents" / volume_group / "present";
 }
+
+// The directory with the records of a volume group's erasures [P-ERASE].
+[[nodiscard]] inline std::filesystem::path erasures_directory(
+    const std::filesystem::path& state_directory, std::string_view volume_group) {
+  return state_directory / "erasures" / volume_group;
+}
+
+// Files in that directory. `lvmd erase-free-space` creates the first and sends the signal, which
+// other programs ignore, to the worker. The worker adds the extents that it has covered, writes a
+// line for people to the second file, and at the end renames the first to the third.
+inline constexpr std::string_view kFreeSpaceJob = "free-space";
+inline constexpr std::string_view kFreeSpaceProgress = "free-space.progress";
+inline constexpr std::string_view kFreeSpaceDone = "free-space.done";
+inline constexpr int kErasureSignal = SIGURG;
 
 // The name of a record that is not completely written. No volume can have this name.
 inline constexpr std::string_view kUnfinishedIntent = "#unfinished";

@@ -13,6 +13,7 @@
 
 #include "lvmd/config/command_argument.hpp"
 #include "lvmd/config/option_rules.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::config {
@@ -25,6 +26,7 @@ constexpr std::size_t kMaxClassNameLength = 63;
 constexpr std::uint64_t kMaxSpareGib = (std::uint64_t{1} << 33U) - 1;
 // LVM's MAX_STRIPES.
 constexpr std::uint64_t kMaxStripes = 128;
+constexpr std::uint64_t kMaxEraseRateMib = 1U << 20U;
 
 bool is_alphanumeric(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
@@ -133,6 +135,18 @@ void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
   pool->report_unknown_keys();
 }
 
+void read_erase(Mapping& mapping, DeviceClass& device_class) {
+  const std::string text = mapping.text("erase").value_or("none");
+  if (const auto erase = model::parse_erase(text))
+    device_class.erase = *erase;
+  else
+    mapping.error("erase", fmt::format(R"("{}" must be "none", "discard" or "zero")", text));
+  if (const auto rate = mapping.whole_number("erase-rate-mib", kMaxEraseRateMib)) {
+    if (*rate == 0) mapping.error("erase-rate-mib", "must be at least 1: 0");
+    device_class.erase_rate_mib = static_cast<std::uint32_t>(*rate);
+  }
+}
+
 DeviceClass read_device_class(Mapping& mapping) {
   DeviceClass device_class;
   device_class.name = read_class_name(mapping);
@@ -142,6 +156,7 @@ DeviceClass read_device_class(Mapping& mapping) {
     device_class.spare = {*spare * model::kGiB};
   read_thin_pool(mapping, device_class);
   read_layout(mapping, device_class);
+  read_erase(mapping, device_class);
   mapping.report_unknown_keys();
   return device_class;
 }
@@ -179,6 +194,10 @@ std::vector<DeviceClass> read_device_classes(Mapping& root) {
   if (!items) return classes;
   for (Mapping& item : *items) {
     DeviceClass device_class = read_device_class(item);
+    if (root.has("csi") && !device_class.is_thin() && !item.has("erase"))
+      item.advice("erase",
+                  "is not set, so a pod can read the data of removed volumes: set it to zero, or "
+                  "to none to accept that");
     for (const DeviceClass& earlier : classes) check_unique(item, device_class, earlier);
     classes.push_back(std::move(device_class));
   }

@@ -27,17 +27,21 @@ class Findings {
   // For a setting that has no effect, or another effect than it appears to have.
   void warning(const Place& place, std::string_view reason);
 
+  // A warning about a default. It is never an error, so that an upgrade does not invalidate a file.
+  void advice(const Place& place, std::string_view reason);
+
   // The warnings, or InvalidArgument with all errors. If `strict`, warnings count as errors. Errors
   // and warnings are sorted by line and have the form "FILE:LINE: KEY: REASON".
   [[nodiscard]] Result<std::vector<std::string>> conclude(bool strict) const;
 
  private:
+  enum class Severity { kAdvice, kWarning, kError };
   struct Finding {
     std::string text;
-    bool is_error;
+    Severity severity;
   };
 
-  void add(const Place& place, std::string_view reason, bool is_error);
+  void add(const Place& place, std::string_view reason, Severity severity);
 
   std::string file_name_;
   // The key is the line. Findings in the same line keep their order.

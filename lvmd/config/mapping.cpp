@@ -117,6 +117,10 @@ void Mapping::error(const ListItem& item, std::string_view reason) const {
   findings_->error(item.place, reason);
 }
 
+void Mapping::advice(std::string_view key, std::string_view reason) const {
+  findings_->advice(place_of(key), reason);
+}
+
 void Mapping::warning(std::string_view key, std::string_view reason) const {
   findings_->warning(place_of(key), reason);
 }

@@ -51,6 +51,8 @@ class Mapping {
   void error(const ListItem& item, std::string_view reason) const;
   void warning(std::string_view key, std::string_view reason) const;
   void warning(const ListItem& item, std::string_view reason) const;
+  // As Findings::advice().
+  void advice(std::string_view key, std::string_view reason) const;
 
   // Reports a warning for each key that no function has read. Call it last.
   void report_unknown_keys() const;

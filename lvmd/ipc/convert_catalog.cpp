@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lvmd/ipc/convert.hpp"
+#include "lvmd/model/erasure.hpp"
 
 namespace lvmd::ipc {
 namespace {
@@ -37,6 +38,11 @@ Result<model::DeviceClass> device_class_from(const internal::DeviceClass& from) 
       .stripe_size = from.stripe_size(),
       .lvcreate_options = {from.lvcreate_options().begin(), from.lvcreate_options().end()},
   };
+  const auto erase = model::parse_erase(from.erase());
+  if (!erase && !from.erase().empty())
+    return fail(Code::kInvalidArgument, "device class {} has an invalid erase", from.name());
+  to.erase = erase.value_or(model::Erase::kNone);
+  if (from.erase_rate_mib() != 0) to.erase_rate_mib = from.erase_rate_mib();
   if (from.has_thin_pool()) {
     auto pool = thin_pool_from(from.thin_pool(), from.name());
     if (!pool) return std::unexpected(pool.error());
@@ -85,6 +91,8 @@ internal::ClassCatalog to_proto(const model::ClassCatalog& catalog) {
     item.set_stripe_size(from.stripe_size);
     item.mutable_lvcreate_options()->Assign(from.lvcreate_options.begin(),
                                             from.lvcreate_options.end());
+    item.set_erase(std::string{model::name_of(from.erase)});
+    item.set_erase_rate_mib(from.erase_rate_mib);
     if (from.thin_pool) {
       internal::ThinPoolTarget& pool = *item.mutable_thin_pool();
       pool.set_name(from.thin_pool->name);

@@ -35,7 +35,10 @@ Status PvTable::count_free(std::vector<model::PhysicalVolume>& volumes) const {
       if (area.start < next)
         return fail(Code::kUnimplemented, "two segments use extent {} of physical volume {}",
                     area.start, pv.id);
-      if (area.start > next) pv.free_areas.push_back({area.start - next});
+      if (area.start > next) {
+        pv.free_areas.push_back({area.start - next});
+        pv.free_starts.push_back(next);
+      }
       pv.free.value += area.start - next;
       next = area.start + area.count;
     }

@@ -24,6 +24,11 @@ struct ThinPoolTarget {
   friend bool operator==(const ThinPoolTarget&, const ThinPoolTarget&) = default;
 };
 
+// What lvmd does with the data of a removed volume [P-ERASE-1].
+enum class Erase : std::uint8_t { kNone, kDiscard, kZero };
+
+inline constexpr std::uint32_t kDefaultEraseRateMib = 100;
+
 struct DeviceClass {
   std::string name;
   std::string volume_group;
@@ -37,6 +42,9 @@ struct DeviceClass {
   std::vector<std::string> lvcreate_options;
   // Present for a thin class, absent for a thick class.
   std::optional<ThinPoolTarget> thin_pool{};
+  Erase erase = Erase::kNone;
+  // MiB a second; not 0.
+  std::uint32_t erase_rate_mib = kDefaultEraseRateMib;
 
   [[nodiscard]] bool is_thin() const { return thin_pool.has_value(); }
 

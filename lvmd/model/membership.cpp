@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::model {
 
 bool is_volume_of(const LogicalVolume& lv, const DeviceClass& device_class) {
+  if (erasure_of(lv)) return false;
   switch (lv.role) {
     case LvRole::kPlain:
     case LvRole::kCowSnapshot:

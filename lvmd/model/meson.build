@@ -6,6 +6,7 @@ model = static_library(
   'request_rules.cpp',
   'device_class.cpp',
   'device_filter.cpp',
+  'erasure.cpp',
   'kubelet_target.cpp',
   'layout.cpp',
   'lvcreate_arguments.cpp',

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lvmd/base/reason.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/mapped_name.hpp"
 #include "lvmd/model/ownership.hpp"
 
@@ -49,6 +50,10 @@ Status check_stored_name(std::string_view field, std::string_view name) {
     return fail(Code::kInvalidArgument,
                 "{} \"{}\" has a character other than letters, digits, '_', '.', '+' and '-'",
                 field, name);
+  if (name.starts_with(kErasurePrefix))
+    return fail(Code::kInvalidArgument,
+                "{} \"{}\" starts with \"{}\", which lvmd reserves for volumes that it erases",
+                field, name, kErasurePrefix);
   return {};
 }
 

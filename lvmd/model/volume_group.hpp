@@ -27,6 +27,8 @@ struct PhysicalVolume {
   // False after `pvchange -xn`: LVM allocates no extents on the PV.
   bool allocatable = true;
   bool missing = false;
+  // The first extent of each of `free_areas`. Frames do not contain it.
+  std::vector<std::uint64_t> free_starts{};
 
   friend bool operator==(const PhysicalVolume&, const PhysicalVolume&) = default;
 };

@@ -154,8 +154,9 @@ Result<std::map<std::string, FirstSegment>> first_segments(const json& report) {
   return read.finish(std::move(result));
 }
 
-// The free areas of each PV; the key is the PV id.
-Result<std::map<std::string, std::vector<model::Extents>>> free_areas(const json& report) {
+// The free areas of each PV, by the PV's id and the first extent.
+Result<std::map<std::string, std::map<std::uint64_t, model::Extents>>> free_areas(
+    const json& report) {
   FieldReader read;
   std::map<std::string, std::map<std::uint64_t, model::Extents>> by_start;
   for (const ReportRow& row : rows(report, "pvseg")) {
@@ -164,10 +165,7 @@ Result<std::map<std::string, std::vector<model::Extents>>> free_areas(const json
     const auto size = read.take(row.number("pvseg_size"));
     if (read.take(row.text("lv_name")).empty()) by_start[std::move(id)][start] = {size};
   }
-  std::map<std::string, std::vector<model::Extents>> result;
-  for (const auto& [id, areas] : by_start)
-    for (const auto& [start, size] : areas) result[id].push_back(size);
-  return read.finish(std::move(result));
+  return read.finish(std::move(by_start));
 }
 
 Result<model::VolumeGroup> parse_group(const json& report, const ReportRow& head) {
@@ -180,7 +178,10 @@ Result<model::VolumeGroup> parse_group(const json& report, const ReportRow& head
   for (const ReportRow& row : rows(report, "pv")) {
     auto pv = parse_pv(row);
     if (!pv) return std::unexpected(pv.error());
-    pv->free_areas = std::move((*free)[pv->id]);
+    for (const auto& [start, size] : (*free)[pv->id]) {
+      pv->free_areas.push_back(size);
+      pv->free_starts.push_back(start);
+    }
     group->physical_volumes.push_back(*std::move(pv));
   }
   for (const ReportRow& row : rows(report, "lv")) {

@@ -17,6 +17,7 @@
 #include "lvmd/base/heap.hpp"
 #include "lvmd/base/log.hpp"
 #include "lvmd/config/config_file.hpp"
+#include "lvmd/supervisor/erase_free_space.hpp"
 #include "lvmd/supervisor/metrics_listener.hpp"
 #include "lvmd/supervisor/options.hpp"
 #include "lvmd/supervisor/socket_unit.hpp"
@@ -162,6 +163,12 @@ int main(int argc, char** argv) {
     switch (options->action) {
       case Action::kCheckConfig:
         return check_config(options->config_path);
+      case Action::kEraseFreeSpace: {
+        const auto done =
+            lvmd::supervisor::erase_free_space(options->config_path, options->volume_group);
+        if (!done) fmt::print(stderr, "{}\n", done.error().message);
+        return done ? 0 : 1;
+      }
       case Action::kHealth:
         return health(options->config_path);
       case Action::kReleaseStaging:

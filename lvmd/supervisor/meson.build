@@ -4,6 +4,7 @@ supervisor = static_library(
   'supervisor',
   'accounts.cpp',
   'child.cpp',
+  'erase_free_space.cpp',
   'listening_sockets.cpp',
   'metrics_listener.cpp',
   'options.cpp',

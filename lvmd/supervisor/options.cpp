@@ -45,6 +45,14 @@ Parsed parse_command_line(int argc, const char* const* argv) {
   std::string file;
   check->add_option("FILE", file, "the file to check")->required();
 
+  CLI::App* const erase =
+      app.add_subcommand("erase-free-space",
+                         "make the running lvmd zero the free space of a volume group, and show "
+                         "the progress; exit 0 when it has finished");
+  erase->add_option("VG", options.volume_group, "the volume group")->required();
+  erase->add_option("--config", options.config_path, "the configuration file")
+      ->capture_default_str();
+
   CLI::App* const health = app.add_subcommand(
       "health", "query the health of the running lvmd; exit 0 when every volume group is healthy");
   health->add_option("--config", options.config_path, "the configuration file (for socket-name)")
@@ -84,6 +92,8 @@ Parsed parse_command_line(int argc, const char* const* argv) {
   if (check->parsed()) {
     options.action = Action::kCheckConfig;
     options.config_path = file;
+  } else if (erase->parsed()) {
+    options.action = Action::kEraseFreeSpace;
   } else if (health->parsed()) {
     options.action = Action::kHealth;
   } else if (release->parsed()) {

@@ -9,7 +9,7 @@
 
 namespace lvmd::supervisor {
 
-enum class Action { kServe, kCheckConfig, kHealth, kReleaseStaging };
+enum class Action { kServe, kCheckConfig, kHealth, kReleaseStaging, kEraseFreeSpace };
 
 struct Options {
   Action action = Action::kServe;
@@ -22,6 +22,8 @@ struct Options {
   std::optional<std::string> metrics_flag;
   // Flags of TopoLVM on the command line that have no effect in lvmd.
   std::vector<std::string> without_effect;
+  // The argument of a sub-command about one volume group.
+  std::string volume_group{};
 };
 
 // The parsed command line. `options` is absent when help or version was printed to stdout, or an

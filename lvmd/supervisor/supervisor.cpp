@@ -42,8 +42,6 @@ using std::chrono_literals::operator""ms;
 using std::chrono_literals::operator""s;
 
 constexpr const char* kServerUser = "lvmd-server";
-constexpr const char* kRuntimeDirectory = "/run/lvmd";
-constexpr const char* kStateDirectory = "/var/lib/lvmd";
 
 // The time that a stop waits for LVM commands and the calls that wait for them. A worker that takes
 // longer finishes its command after lvmd has stopped, and ends then. The unit's TimeoutStopSec is

@@ -10,6 +10,9 @@
 
 namespace lvmd::supervisor {
 
+inline constexpr const char* kRuntimeDirectory = "/run/lvmd";
+inline constexpr const char* kStateDirectory = "/var/lib/lvmd";
+
 struct Start {
   config::Config config;
   // The file from which `config` was read.

@@ -45,7 +45,12 @@ Backend::Backend(model::ClassCatalog catalog, const std::vector<std::string>& vo
                    [this](std::string_view name) {
                      const auto found = worker(name);
                      return found == nullptr ? std::vector<std::string>{} : found->warnings();
-                   }}),
+                   },
+               .erasure = [this](std::string_view name) -> std::string {
+                 const auto found = worker(name);
+                 if (found == nullptr) return {};
+                 return found->erasure().text();
+               }}),
       catalog_(std::make_shared<const model::ClassCatalog>(std::move(catalog))) {
   read_model_.on_change([this] { changed(); });
   make_clients(volume_groups);
@@ -294,7 +299,10 @@ std::vector<prometheus::MetricFamily> Backend::metrics() const {
   {
     const std::lock_guard lock{configuration_mutex_};
     for (const auto& [name, worker] : workers_)
-      groups.push_back({.volume_group = name, .queued_changes = worker->queued()});
+      groups.push_back({.volume_group = name,
+                        .queued_changes = worker->queued(),
+                        .erasure_remaining_bytes = worker->erasure().remaining_bytes(),
+                        .erasure_failures = worker->erasure().failures()});
   }
   return state_metrics(*catalog(), read_model_, groups, host_name(), monotonic_now());
 }

@@ -39,6 +39,11 @@ std::vector<std::string> pools_of(const model::VolumeGroup& group,
   return pools;
 }
 
+// The eighth character of lv_attr is 'z' for a pool that zeroes new chunks, see lvs(8).
+bool skips_zeroing(const model::LogicalVolume& pool) {
+  return pool.role == model::LvRole::kThinPool && pool.attr.size() > 7 && pool.attr[7] != 'z';
+}
+
 }  // namespace
 
 std::vector<std::string> unmonitored_pools(const model::VolumeGroup& group,
@@ -78,6 +83,12 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
          .text = fmt::format("dmeventd does not monitor thin pool {0}/{1}, so nothing extends it "
                              "before it is full: run `lvchange --monitor y {0}/{1}`. lvmd checks "
                              "it again at the next change of the group",
+                             group.name, pool)});
+  for (const std::string& pool : pools_of(group, catalog, &skips_zeroing))
+    warnings.push_back(
+        {.subject = fmt::format("zeroing of {}", pool),
+         .text = fmt::format("thin pool {0}/{1} does not zero new chunks, so a volume can show "
+                             "the data of removed volumes: run `lvchange -Zy {0}/{1}`",
                              group.name, pool)});
   if (model::is_metadata_nearly_full(group))
     warnings.push_back({.subject = "metadata area",

@@ -17,8 +17,8 @@ struct GroupWarning {
 };
 
 // Warns of volumes that are degraded or out of sync, pools of the group's classes that are out of
-// data space or not monitored by dmeventd, a nearly full metadata area, and damaged copies of the
-// metadata. Pure.
+// data space, not monitored by dmeventd or without zeroing, a nearly full metadata area, and
+// damaged copies of the metadata. Pure.
 [[nodiscard]] std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
                                                       const model::ClassCatalog& catalog);
 

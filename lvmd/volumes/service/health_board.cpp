@@ -189,6 +189,7 @@ std::string HealthBoard::warnings_of(const Service& service) const {
     if (failures.size() > 1)
       append(warning, fmt::format("the log names {} more such volumes", failures.size() - 1));
   }
+  append(warning, processes_.erasure(service.volume_group));
   append(warning, age_of(service.volume_group));
   if (const auto step = processes_.worker_step(service.volume_group);
       step && !step->limit && monotonic_now() - step->since > kStuckAfter)

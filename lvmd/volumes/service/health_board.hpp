@@ -36,6 +36,8 @@ class HealthBoard final : public server::HealthSource {
     std::function<std::optional<Step>(std::string_view)> worker_step;
     // What the group's worker cannot recover.
     std::function<std::vector<std::string>(std::string_view)> worker_warnings;
+    // The progress of the group's erasures; empty: none.
+    std::function<std::string(std::string_view)> erasure;
   };
 
   HealthBoard(const ReadModel& read_model, Processes processes);

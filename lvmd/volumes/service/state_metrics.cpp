@@ -172,9 +172,13 @@ std::vector<prometheus::MetricFamily> state_metrics(const model::ClassCatalog& c
   Gauges age{"lvmd_state_age_seconds",
              "Time since the newest state was read; grows while nothing changes."};
   Gauges queue{"lvmd_changes_queued", "Changes that wait or run in the volume group."};
+  Gauges to_erase{"lvmd_erasure_remaining_bytes", "Bytes that lvmd has still to erase."};
+  Gauges failing{"lvmd_erasures_failing", "Erasures whose last attempt has failed."};
   for (const GroupActivity& activity : groups) {
     const Labels labels{{.name = "volume_group", .value = activity.volume_group}};
     queue.add(labels, static_cast<std::uint64_t>(activity.queued_changes));
+    to_erase.add(labels, activity.erasure_remaining_bytes);
+    failing.add(labels, activity.erasure_failures);
     const auto state = read_model.find(activity.volume_group);
     usable.add(labels,
                state != nullptr && state->group && is_usable(*state->group, catalog) ? 1.0 : 0.0);
@@ -196,7 +200,7 @@ std::vector<prometheus::MetricFamily> state_metrics(const model::ClassCatalog& c
   }
   for (Gauges* const gauges :
        {&usable, &size, &free, &volumes, &without_class, &missing, &degraded, &syncing,
-        &unmonitored, &text_size, &text_free, &damaged, &age, &queue})
+        &unmonitored, &text_size, &text_free, &damaged, &age, &queue, &to_erase, &failing})
     gauges->move_to(families);
   return families;
 }

@@ -5,6 +5,7 @@
 #include <prometheus/metric_family.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,8 @@ namespace lvmd::volumes {
 struct GroupActivity {
   std::string volume_group;
   std::size_t queued_changes = 0;
+  std::uint64_t erasure_remaining_bytes = 0;
+  std::uint64_t erasure_failures = 0;
 };
 
 // `node` is the value of TopoLVM's label: this host's name. A class whose group or pool can't be

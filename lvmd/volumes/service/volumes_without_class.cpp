@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::volumes {
@@ -15,7 +16,7 @@ VolumesWithoutClass find_volumes_without_class(const model::VolumeGroup& group,
   for (const model::LogicalVolume& lv : group.logical_volumes) {
     const auto ownership = model::ownership_of(lv.tags);
     // A tag with an empty name would match the default class.
-    if (!ownership || ownership->device_class.empty()) continue;
+    if (!ownership || ownership->device_class.empty() || model::erasure_of(lv)) continue;
     const auto* const device_class = catalog.find_device_class(ownership->device_class);
     if (device_class == nullptr || device_class->volume_group != group.name)
       ++volumes[ownership->device_class];

@@ -46,6 +46,7 @@ void WorkerClient::attach(ipc::Channel channel) {
     channel_ = std::move(channel);
     states_ = {};
     warnings_.clear();
+    erasure_.Clear();
     attached_ = true;
   }
   reader_ = std::thread{[this] { read_events(); }};
@@ -81,6 +82,11 @@ void WorkerClient::end(const Error& why) {
 std::vector<std::string> WorkerClient::warnings() const {
   const std::lock_guard lock{mutex_};
   return warnings_;
+}
+
+internal::ErasureProgress WorkerClient::erasure() const {
+  const std::lock_guard lock{mutex_};
+  return erasure_;
 }
 
 Failure WorkerClient::stuck(const std::string& what, MonotonicTime since) const {
@@ -216,6 +222,11 @@ void WorkerClient::handle(const internal::WorkerEvent& event) {
     case internal::WorkerEvent::kWarnings: {
       const std::lock_guard lock{mutex_};
       warnings_.assign(event.warnings().messages().begin(), event.warnings().messages().end());
+      return;
+    }
+    case internal::WorkerEvent::kErasure: {
+      const std::lock_guard lock{mutex_};
+      erasure_ = event.erasure();
       return;
     }
     case internal::WorkerEvent::kBusy:

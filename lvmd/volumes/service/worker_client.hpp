@@ -70,6 +70,8 @@ class WorkerClient {
 
   // What the worker cannot recover [P-INTENT-2].
   [[nodiscard]] std::vector<std::string> warnings() const;
+  // As the worker has last reported it [P-ERASE-4].
+  [[nodiscard]] internal::ErasureProgress erasure() const;
 
   // If a disk of the group hangs, fails the calls that wait with Unavailable [P-STATE-8]. The
   // change that the worker has received runs on; the others are dropped.
@@ -127,6 +129,7 @@ class WorkerClient {
   std::deque<Change> queue_;
   std::uint64_t last_id_ = 0;
   std::vector<std::string> warnings_;
+  internal::ErasureProgress erasure_;
   CurrentStep step_;
   std::thread reader_;
 };

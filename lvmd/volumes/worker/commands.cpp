@@ -141,4 +141,39 @@ lvm::LvmCommand refresh_command(const std::string& path) {
   return lvm::LvmCommand{"lvchange"}.flag("--refresh").operand(path);
 }
 
+std::vector<lvm::LvmCommand> retire_commands(const std::string& group, const std::string& name,
+                                             const std::string& new_name, bool udev_sync) {
+  std::vector<lvm::LvmCommand> commands{
+      deactivate_command(path_of(group, name)),
+      lvm::LvmCommand{"lvrename"}.operand(path_of(group, name)).operand(path_of(group, new_name))};
+  if (!udev_sync) commands.front().without_udev_sync();
+  return commands;
+}
+
+lvm::LvmCommand reserve_command(const std::string& group, const std::string& name,
+                                model::Extents extents, std::span<const std::string> places) {
+  lvm::LvmCommand command{"lvcreate"};
+  command.flag("-y").option("-a", "n").option("-k", "y").option("-W", "n").option("-Z", "n");
+  // The group's own policy may demand contiguous extents.
+  command.option("--alloc", "normal").option("-n", name);
+  command.option("-l", fmt::format("{}", extents.value)).operand(group).configured(places);
+  return command;
+}
+
+std::vector<lvm::LvmCommand> make_writable_commands(const std::string& group,
+                                                    const model::LogicalVolume& lv,
+                                                    bool udev_sync) {
+  const std::string path = path_of(group, lv.name);
+  std::vector<lvm::LvmCommand> commands;
+  if (!lv.writable)
+    commands.push_back(lvm::LvmCommand{"lvchange"}.flag("-y").option("-p", "rw").operand(path));
+  if (!lv.is_active()) {
+    commands.push_back(activate_command(path).flag("-K"));
+    if (!udev_sync) commands.back().without_udev_sync();
+  } else if (lv.device->suspended || lv.device->read_only) {
+    commands.push_back(refresh_command(path));
+  }
+  return commands;
+}
+
 }  // namespace lvmd::volumes::worker

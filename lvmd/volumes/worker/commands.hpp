@@ -6,6 +6,7 @@
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "lvmd/lvm/lvm_command.hpp"
 #include "lvmd/model/volume_group.hpp"
@@ -55,5 +56,22 @@ struct NewVolume {
 
 // Loads the table from the metadata into the kernel and resumes I/O. `path`: "<vg>/<volume>".
 [[nodiscard]] lvm::LvmCommand refresh_command(const std::string& path);
+
+// Deactivate the volume and rename it. The deactivation fails if the volume is open, and it drops
+// the device together with a read-only flag that the kernel may have on it.
+[[nodiscard]] std::vector<lvm::LvmCommand> retire_commands(const std::string& group,
+                                                           const std::string& name,
+                                                           const std::string& new_name,
+                                                           bool udev_sync);
+
+// Creates an inactive linear LV in one commit. `places` ("/dev/sdb:0-9") have exactly `extents`.
+[[nodiscard]] lvm::LvmCommand reserve_command(const std::string& group, const std::string& name,
+                                              model::Extents extents,
+                                              std::span<const std::string> places);
+
+// Make `lv` active and writable, also after one of them was interrupted. Empty if it is both.
+[[nodiscard]] std::vector<lvm::LvmCommand> make_writable_commands(const std::string& group,
+                                                                  const model::LogicalVolume& lv,
+                                                                  bool udev_sync);
 
 }  // namespace lvmd::volumes::worker

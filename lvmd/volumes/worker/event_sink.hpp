@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,6 +25,9 @@ class WorkerEventSink {
   virtual void hidden_changed(const std::vector<std::string>& volumes) = 0;
   // These messages replace the worker's earlier warnings in the health of the group.
   virtual void warnings_changed(const std::vector<std::string>& warnings) = 0;
+  // The progress of the group's erasures. `text` is for health, and empty if none is left.
+  virtual void erasure_changed(const std::string& text, std::uint64_t remaining_bytes,
+                               std::uint64_t failures) = 0;
 };
 
 }  // namespace lvmd::volumes::worker

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "lvmd/base/parse_number.hpp"
+#include "lvmd/model/erasure.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -80,12 +81,15 @@ bool Intent::is_recent(const model::VolumeGroup& group) const {
 }
 
 std::string to_text(const Intent& intent) {
+  const std::string erase = intent.erase == model::Erase::kNone
+                                ? ""
+                                : fmt::format("erase={}\n", model::name_of(intent.erase));
   return fmt::format(
       "{}\nkind={}\nvolume={}\nvg-id={}\nseqno={}\nlv-id={}\nclass={}\nsize={}\nopt={}\nsrc={}\n"
-      "access={}\n{}\n",
+      "access={}\n{}{}\n",
       kFirstLine, to_string(intent.kind), intent.volume, intent.vg_id, intent.seqno, intent.lv_id,
       intent.ownership.device_class, intent.ownership.size.value, intent.ownership.option_class,
-      intent.ownership.source, intent.ownership.access_type, kLastLine);
+      intent.ownership.source, intent.ownership.access_type, erase, kLastLine);
 }
 
 Result<Intent> intent_from_text(std::string_view text) {
@@ -123,6 +127,9 @@ Result<Intent> intent_from_text(std::string_view text) {
                               .option_class = value("opt"),
                               .source = value("src"),
                               .access_type = value("access")}};
+  const auto erase = model::parse_erase(value("erase"));
+  if (!erase && !value("erase").empty()) return newer(fmt::format("erase={}", value("erase")));
+  intent.erase = erase.value_or(model::Erase::kNone);
   if (intent.volume.empty()) return damaged("volume");
   if (intent.vg_id.empty()) return damaged("vg-id");
   return intent;

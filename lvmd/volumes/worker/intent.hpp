@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "lvmd/base/result.hpp"
+#include "lvmd/model/device_class.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/model/volume_group.hpp"
 
@@ -32,6 +33,8 @@ struct Intent {
   std::string lv_id;
   // The private tags of a new volume, which identify it.
   model::Ownership ownership;
+  // For a removal: the setting of the volume's class when the removal began.
+  model::Erase erase = model::Erase::kNone;
 
   // True if the volume is hidden from clients while the intent is open.
   [[nodiscard]] bool hides_volume() const { return kind != Kind::kResize && kind != Kind::kRemove; }

@@ -46,9 +46,15 @@ Status write_whole(const fs::path& path, std::string_view text) {
 
 }  // namespace
 
+Status write_record(const fs::path& file, std::string_view text) {
+  if (auto made = make_directory(file.parent_path()); !made) return made;
+  return write_whole(file, text);
+}
+
 IntentLog::IntentLog(const fs::path& state_directory, std::string_view volume_group)
     : new_(intents_of_new_volumes(state_directory, volume_group)),
-      present_(intents_of_present_volumes(state_directory, volume_group)) {}
+      present_(intents_of_present_volumes(state_directory, volume_group)),
+      erasures_(erasures_directory(state_directory, volume_group)) {}
 
 Result<IntentLog> IntentLog::open(const fs::path& state_directory, std::string_view volume_group) {
   IntentLog log{state_directory, volume_group};

@@ -16,6 +16,10 @@
 
 namespace lvmd::volumes::worker {
 
+// Replaces a file atomically and durably, and creates its directory. Only one process may write to
+// a directory at a time.
+[[nodiscard]] Status write_record(const std::filesystem::path& file, std::string_view text);
+
 // One object per volume group, in the process that holds the group's lock file. One thread.
 class IntentLog {
  public:
@@ -36,6 +40,8 @@ class IntentLog {
   [[nodiscard]] std::vector<std::string> hidden() const;
   // The file of the volume's record; empty if the volume has no open intent.
   [[nodiscard]] std::filesystem::path path_of(std::string_view volume) const;
+  // The directory with the records of the group's erasures. It may not exist.
+  [[nodiscard]] const std::filesystem::path& erasures() const { return erasures_; }
 
  private:
   IntentLog(const std::filesystem::path& state_directory, std::string_view volume_group);
@@ -43,6 +49,7 @@ class IntentLog {
 
   std::filesystem::path new_;
   std::filesystem::path present_;
+  std::filesystem::path erasures_;
   std::map<std::string, Result<Intent>, std::less<>> open_;
 };
 

@@ -13,6 +13,7 @@
 #include "lvmd/devmapper/device_mapper.hpp"
 #include "lvmd/devmapper/group_devices.hpp"
 #include "lvmd/lvm/vg_lock.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/mapped_name.hpp"
 #include "lvmd/volumes/worker/volume_node.hpp"
 
@@ -75,7 +76,7 @@ Status check_device_size(const model::LogicalVolume& lv) {
 
 Status check_kernel(const model::VolumeGroup& after, const model::LogicalVolume& lv) {
   const auto now = std::ranges::find(after.logical_volumes, lv.id, &model::LogicalVolume::id);
-  if (now == after.logical_volumes.end()) {
+  if (now == after.logical_volumes.end() || model::erasure_of(*now)) {
     const auto device = devmapper::DeviceMapper{}.device(after.id, lv.id);
     if (!device) return std::unexpected(device.error());
     if (*device) return kernel_differs(lv, "was removed, but its device still exists");

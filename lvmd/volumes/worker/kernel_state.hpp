@@ -14,8 +14,8 @@ namespace lvmd::volumes::worker {
 
 // Internal (KERNEL_DIFFERS) unless the kernel agrees with `after` about a changed volume and the
 // transaction id of its pool. `lv` is the volume before the change, or the new volume. A volume
-// that is gone must have no device, and one that was active must still be active, with its present
-// size.
+// that is gone or was renamed for its erasure must have no device. Any other that was active must
+// still be active, with its present size.
 [[nodiscard]] Status check_kernel(const model::VolumeGroup& after, const model::LogicalVolume& lv);
 
 // The two functions below take LVM's lock of the group only if there is a device to remove. They

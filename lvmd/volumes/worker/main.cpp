@@ -9,16 +9,19 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "lvmd/base/heap.hpp"
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/state_directory.hpp"
 #include "lvmd/base/this_process.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/program.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/lvm/aio_context.hpp"
 #include "lvmd/state/vg_discovery.hpp"
+#include "lvmd/volumes/worker/eraser.hpp"
 #include "lvmd/volumes/worker/service_loop.hpp"
 #include "lvmd/volumes/worker/vg_lock_file.hpp"
 
@@ -73,6 +76,8 @@ Result<std::optional<UniqueFd>> await_lock(const internal::WorkerSetup& setup,
 Status serve() {
   // A signal must not interrupt an LVM command. The worker stops when a channel closes.
   if (auto blocked = block_signals({SIGTERM, SIGINT, SIGHUP}); !blocked) return blocked;
+  auto signals = watch_signals({kErasureSignal});
+  if (!signals) return std::unexpected(signals.error());
   ipc::Channel control{UniqueFd{STDIN_FILENO}};
   auto frame = control.receive<internal::ControlFrame>();
   if (!frame) return std::unexpected(frame.error());
@@ -109,7 +114,7 @@ Status serve() {
                      read_boot_id()},
        .uevents = *std::move(uevents)},
       **lvm,
-      {.control = std::move(control), .server = std::move(server)}};
+      {.control = std::move(control), .server = std::move(server), .signals = std::move(*signals)}};
   return loop.run();
 }
 
@@ -117,6 +122,8 @@ Status serve() {
 }  // namespace lvmd::volumes::worker
 
 int main(int argc, char** argv) {
+  if (argc > 0 && std::string_view{argv[0]} == lvmd::volumes::worker::kEraserName)
+    return lvmd::volumes::worker::run_eraser({argv, static_cast<std::size_t>(argc)});
   return lvmd::ipc::run_main(
       argc, argv,
       {.name = "lvmd-worker",

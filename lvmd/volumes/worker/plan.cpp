@@ -236,8 +236,15 @@ Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCata
   if (auto removable = check_not_needed(group, *lv); !removable)
     return std::unexpected(removable.error());
   return checked(
-      {.commands = {remove_command(group.name, request.name, needs_udev_sync(group, *lv))},
-       .intent = intent_of(Intent::Kind::kRemove, group, request.name, lv, {})});
+      plan_removal_of(group, *lv, catalog.find_device_class(request.device_class)->erase));
+}
+
+Plan plan_removal_of(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                     model::Erase erase) {
+  Plan plan{.commands = removal_commands(group, lv, erase),
+            .intent = intent_of(Intent::Kind::kRemove, group, lv.name, &lv, {})};
+  plan.intent.erase = erase;
+  return plan;
 }
 
 }  // namespace lvmd::volumes::worker

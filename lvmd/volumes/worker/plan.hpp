@@ -97,6 +97,9 @@ struct TagsRequest {
 [[nodiscard]] Result<Plan> plan_remove(const model::VolumeGroup& group,
                                        const model::ClassCatalog& catalog,
                                        const RemoveRequest& request);
+// The same for an LV of `group`, without any check.
+[[nodiscard]] Plan plan_removal_of(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                                   model::Erase erase);
 // Rules P-TAG-6, P-TAG-7.
 [[nodiscard]] Result<Plan> plan_tags(const model::VolumeGroup& group,
                                      const model::ClassCatalog& catalog,

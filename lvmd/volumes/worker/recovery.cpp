@@ -20,8 +20,8 @@
 #include "lvmd/volumes/worker/device_checks.hpp"
 #include "lvmd/volumes/worker/kernel_state.hpp"
 #include "lvmd/volumes/worker/new_volume.hpp"
+#include "lvmd/volumes/worker/reclaim.hpp"
 #include "lvmd/volumes/worker/removal.hpp"
-#include "lvmd/volumes/worker/udev_sync.hpp"
 #include "lvmd/volumes/worker/volume_node.hpp"
 
 namespace lvmd::volumes::worker {
@@ -82,8 +82,9 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
                             : run(executor, activate_command(executor.path(lv.name)));
     return std::unexpected(removable.error());
   }
-  const auto removed =
-      run(executor, remove_command(group.name, lv.name, needs_udev_sync(group, lv)));
+  Result<Progress> removed = Progress::kContinue;
+  for (const lvm::LvmCommand& command : removal_commands(group, lv, intent.erase))
+    if (removed) removed = run(executor, command);
   if (const model::VgState after = reader.read(); removed && after.group) {
     if (after.group->find(lv.name) == nullptr) remove_links(lv, executor);
     if (auto kept = check_nothing_lost(group, *after.group, lv); !kept)
@@ -146,7 +147,8 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
   return settled_if(make_ready(lv, intent, executor));
 }
 
-Result<Progress> step(const Intent& intent, const model::ClassCatalog& catalog, GroupReader& reader,
+Result<Progress> step(const Intent& intent, const IntentLog& intents,
+                      const model::ClassCatalog& catalog, GroupReader& reader,
                       LvmExecutor& executor) {
   const model::VgState state = reader.read();
   if (!state.group) return std::unexpected(state.group.error());
@@ -174,6 +176,8 @@ Result<Progress> step(const Intent& intent, const model::ClassCatalog& catalog, 
     case Intent::Kind::kResize:
       return load_size(*lv, executor);
     case Intent::Kind::kRemove:
+      if (auto prepared = prepare_removal(intents, group, *lv, intent.erase); !prepared)
+        return std::unexpected(prepared.error());
       return remove(group, *lv, intent, reader, executor);
     case Intent::Kind::kUndo:
       return discard(group, *lv, intent, catalog, reader, executor);
@@ -213,10 +217,10 @@ bool resume_interrupted(const std::string& volume_group, const std::vector<Inten
   return true;
 }
 
-Status settle(const Intent& intent, const model::ClassCatalog& catalog, GroupReader& group,
-              LvmExecutor& executor) {
+Status settle(const Intent& intent, const IntentLog& intents, const model::ClassCatalog& catalog,
+              GroupReader& group, LvmExecutor& executor) {
   for (int count = 0; count < kMostSteps; ++count) {
-    const auto progress = step(intent, catalog, group, executor);
+    const auto progress = step(intent, intents, catalog, group, executor);
     if (!progress) return std::unexpected(progress.error());
     if (*progress == Progress::kSettled) return {};
   }
@@ -282,7 +286,7 @@ void Recovery::finish_intents() {
           file, executor_.path(volume), record.error().message);
       continue;
     }
-    Status done = settle(*record, catalog_, group_, executor_);
+    Status done = settle(*record, intents_, catalog_, group_, executor_);
     if (done) done = intents_.end(volume);
     if (done)
       log::notice(fmt::format("recovered the incomplete {} of {}", to_string(record->kind),

@@ -10,6 +10,11 @@
 
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/reason.hpp"
+#include "lvmd/model/available.hpp"
+#include "lvmd/model/erasure.hpp"
+#include "lvmd/model/metadata_space.hpp"
+#include "lvmd/volumes/worker/commands.hpp"
+#include "lvmd/volumes/worker/udev_sync.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -44,6 +49,29 @@ const model::LogicalVolume* owner_of(const model::VolumeGroup& group,
 }
 
 }  // namespace
+
+bool can_erase_in_place(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  const bool is_simple = lv.role == model::LvRole::kPlain &&
+                         (lv.segment_type == "linear" || lv.segment_type == "striped");
+  if (!is_simple && lv.role != model::LvRole::kThin) return false;
+  // The metadata of each snapshot has the name of its origin, which may become longer.
+  constexpr std::uint64_t kUuidLength = 36;
+  model::Bytes growth = model::most_text({}, 1);
+  for (const model::LogicalVolume& other : group.logical_volumes)
+    if (other.origin == lv.name) growth.value += kUuidLength;
+  return model::check_complete(group) && model::check_metadata_space(group, growth);
+}
+
+std::vector<lvm::LvmCommand> removal_commands(const model::VolumeGroup& group,
+                                              const model::LogicalVolume& lv, model::Erase erase) {
+  const bool udev_sync = needs_udev_sync(group, lv);
+  if (erase == model::Erase::kNone || !can_erase_in_place(group, lv))
+    return {remove_command(group.name, lv.name, udev_sync)};
+  const auto kind = erase == model::Erase::kZero && lv.role != model::LvRole::kThin
+                        ? model::ErasureKind::kZero
+                        : model::ErasureKind::kDiscard;
+  return retire_commands(group.name, lv.name, model::new_erasure_name(group, kind), udev_sync);
+}
 
 Status check_not_needed(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
   std::vector<std::string> snapshots;

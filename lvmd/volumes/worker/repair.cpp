@@ -9,6 +9,7 @@
 
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/reason.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
 #include "lvmd/volumes/worker/kernel_state.hpp"
@@ -31,7 +32,7 @@ bool is_size_different(const model::LogicalVolume& lv) {
 }
 
 bool has_lvmd_tags(const model::LogicalVolume& lv) {
-  return lv.is_visible() && model::ownership_of(lv.tags);
+  return lv.is_visible() && !model::erasure_of(lv) && model::ownership_of(lv.tags);
 }
 
 bool lacks_link(const model::LogicalVolume& lv) {

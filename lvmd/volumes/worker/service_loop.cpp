@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 #include <poll.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -58,10 +60,11 @@ Result<ServiceLoop::Next> ServiceLoop::next_event() {
     deferred_.pop_front();
     return handle(request);
   }
-  std::array<pollfd, 3> polled{{
+  std::array<pollfd, 4> polled{{
       {.fd = channels_.control.fd(), .events = POLLIN, .revents = 0},
       {.fd = channels_.server.fd(), .events = POLLIN, .revents = 0},
       {.fd = owner_.uevents_fd(), .events = POLLIN, .revents = 0},
+      {.fd = channels_.signals.get(), .events = POLLIN, .revents = 0},
   }};
   const auto due = owner_.due();
   if (::poll(polled.data(), polled.size(), limit_until(due)) < 0) {
@@ -69,6 +72,9 @@ Result<ServiceLoop::Next> ServiceLoop::next_event() {
     return fail_errno(errno, "poll");
   }
   if (polled[2].revents != 0) owner_.receive_uevents();
+  if (signalfd_siginfo info{};
+      polled[3].revents != 0 && ::read(polled[3].fd, &info, sizeof info) > 0)
+    owner_.wake();
   if (polled[0].revents == 0 && polled[1].revents == 0) {
     // If work became due during poll(), the next call does it.
     if (due == 0ms) return work();
@@ -276,6 +282,15 @@ void ServiceLoop::step_ended() {
 void ServiceLoop::warnings_changed(const std::vector<std::string>& warnings) {
   internal::WorkerEvent event;
   event.mutable_warnings()->mutable_messages()->Assign(warnings.begin(), warnings.end());
+  static_cast<void>(channels_.server.send(event));
+}
+
+void ServiceLoop::erasure_changed(const std::string& text, std::uint64_t remaining_bytes,
+                                  std::uint64_t failures) {
+  internal::WorkerEvent event;
+  event.mutable_erasure()->set_text(text);
+  event.mutable_erasure()->set_remaining_bytes(remaining_bytes);
+  event.mutable_erasure()->set_failures(failures);
   static_cast<void>(channels_.server.send(event));
 }
 

@@ -18,6 +18,7 @@
 #include "internal/control.pb.h"
 #include "internal/worker.pb.h"
 #include "lvmd/base/result.hpp"
+#include "lvmd/base/unique_fd.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/state_stream.hpp"
 #include "lvmd/volumes/worker/event_sink.hpp"
@@ -30,6 +31,8 @@ class ServiceLoop final : private WorkerEventSink {
   struct Channels {
     ipc::Channel control;
     ipc::Channel server;
+    // A non-blocking signalfd for kErasureSignal.
+    UniqueFd signals;
   };
 
   ServiceLoop(VolumeGroupOwner::Setup setup, lvm::LvmRunner& lvm, Channels channels);
@@ -68,6 +71,8 @@ class ServiceLoop final : private WorkerEventSink {
   void step_ended() override;
   void hidden_changed(const std::vector<std::string>& volumes) override;
   void warnings_changed(const std::vector<std::string>& warnings) override;
+  void erasure_changed(const std::string& text, std::uint64_t remaining_bytes,
+                       std::uint64_t failures) override;
 
   std::string volume_group_;
   Channels channels_;

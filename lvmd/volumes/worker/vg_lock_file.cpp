@@ -22,7 +22,7 @@ Result<UniqueFd> take_vg_lock_file(const std::filesystem::path& directory,
     return fail(Code::kFailedPrecondition, "the worker of volume group {} with pid {} holds {}",
                 volume_group, holder.empty() ? "unknown" : holder, path.string());
   }
-  // For messages only, so an error (/run is full) is ignored.
+  // Only for messages and `lvmd erase-free-space`, so an error (/run is full) is ignored.
   const std::string pid = fmt::format("{}\n", ::getpid());
   if (::ftruncate(fd.get(), 0) == 0)
     static_cast<void>(::pwrite(fd.get(), pid.data(), pid.size(), 0) > 0);

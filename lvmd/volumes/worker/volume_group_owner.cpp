@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <type_traits>
 #include <utility>
 
@@ -24,6 +25,10 @@ namespace {
 using std::chrono_literals::operator""ms;
 
 ChangeOutcome failed(Error error, model::VgState state) {
+  if (error.code == Code::kResourceExhausted && state.group)
+    if (const model::Bytes size = model::size_under_erasure(*state.group); size.value != 0)
+      error.message +=
+          fmt::format(". {} bytes are being erased and will be free later", size.value);
   return {.volume = std::unexpected(std::move(error)), .state = std::move(state)};
 }
 
@@ -59,11 +64,13 @@ VolumeGroupOwner::VolumeGroupOwner(Setup setup, lvm::LvmRunner& lvm, WorkerEvent
       executor_(volume_group_, lvm, events, group_, scans_, udev_backlog_),
       intents_(std::move(setup.intents)),
       recovery_(catalog_, intents_, group_, executor_, events),
-      repair_(volume_group_, std::move(setup.activated), executor_, recovery_) {}
+      repair_(volume_group_, std::move(setup.activated), executor_, recovery_),
+      erasures_(catalog_, intents_, group_, executor_, events,
+                std::bind_front(&VolumeGroupOwner::remove_erased, this)) {}
 
 std::optional<std::chrono::milliseconds> VolumeGroupOwner::due() const {
   std::optional<std::chrono::milliseconds> first;
-  for (const auto& due : {recovery_.due(), scans_.due(), repair_.due()})
+  for (const auto& due : {recovery_.due(), scans_.due(), repair_.due(), erasures_.due()})
     if (due && (!first || *due < *first)) first = due;
   return first;
 }
@@ -77,6 +84,7 @@ bool VolumeGroupOwner::work() {
     scans_.work();
     return false;
   }
+  if (erasures_.due() == 0ms && repair_.due() != 0ms) return erasures_.step();
   return repair_.step(group_);
 }
 
@@ -90,11 +98,13 @@ devmapper::BlockEvents VolumeGroupOwner::drain_uevents() {
 
 void VolumeGroupOwner::wake() {
   recovery_.wake();
+  erasures_.wake();
   repair_.wake();
 }
 
 void VolumeGroupOwner::recover() {
   recovery_.run();
+  erasures_.wake();
   repair_.wake();
 }
 
@@ -131,6 +141,7 @@ ChangeOutcome VolumeGroupOwner::change(Planner<Request> planner, const Request& 
   limit_backlog(request.name, executor_);
   if (!recovery_.is_done()) recover();
   model::VgState state = group_.read();
+  const Status reclaimed = state.group ? erasures_.take_over(state) : Status{};
   if (!state.group) {
     Error why = state.group.error();
     return failed(std::move(why), std::move(state));
@@ -153,11 +164,17 @@ ChangeOutcome VolumeGroupOwner::change(Planner<Request> planner, const Request& 
       return failed(recovered.error(), std::move(state));
   const auto plan = planner(*state.group, catalog_, request);
   if (!plan) return failed(plan.error(), std::move(state));
+  if ((std::is_same_v<Request, CreateRequest> || std::is_same_v<Request, ResizeRequest>) &&
+      !reclaimed && !plan->commands.empty() && pool_of(catalog_, request.device_class).empty())
+    return failed(reclaimed.error(), std::move(state));
   Status done;
   if (!plan->commands.empty())
     done = plan->one_commit ? commit(*plan, state) : carry_out(*plan, state);
   else if (!std::is_same_v<Request, TagsRequest>)
     done = confirm(request.name, state);
+  // A failure does not undo the removal: the next step of the erasures reports and retries it.
+  if (plan->intent.erase != model::Erase::kNone && state.group)
+    static_cast<void>(erasures_.take_over(state));
   if (!done) return failed(done.error(), std::move(state));
   if (supersedes) recover();
   const auto lv = find(state, request.name);
@@ -171,8 +188,11 @@ Status VolumeGroupOwner::carry_out(const Plan& plan, model::VgState& state) {
   const Intent& intent = plan.intent;
   std::optional<model::LogicalVolume> before;
   if (const model::LogicalVolume* const lv = state.group->find(intent.volume)) before = *lv;
-  if (intent.kind == Intent::Kind::kRemove)
+  if (intent.kind == Intent::Kind::kRemove) {
     if (auto unused = check_unused(state.group->id, *before); !unused) return unused;
+    if (auto ready = prepare_removal(intents_, *state.group, *before, intent.erase); !ready)
+      return ready;
+  }
   if (auto begun = begin(intent); !begun) return begun;
   failpoint("worker.begun");
   Status done;
@@ -265,6 +285,12 @@ Status VolumeGroupOwner::carry_out_removal(const Plan& plan, const model::Logica
   remove_links(lv, executor_);
   if (auto kept = check_nothing_lost(before, *state.group, lv); !kept) return kept;
   return done ? check_kernel(*state.group, lv) : done;
+}
+
+Status VolumeGroupOwner::remove_erased(const model::LogicalVolume& lv, model::VgState& state) {
+  if (state.group->find(lv.name) == nullptr) return {};
+  if (auto recovered = check_recovered(lv.pool); !recovered) return recovered;
+  return carry_out(plan_removal_of(*state.group, lv, model::Erase::kNone), state);
 }
 
 Status VolumeGroupOwner::finish(const Intent& intent,

@@ -16,6 +16,7 @@
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/volume_group.hpp"
+#include "lvmd/volumes/worker/erasures.hpp"
 #include "lvmd/volumes/worker/event_sink.hpp"
 #include "lvmd/volumes/worker/group_reader.hpp"
 #include "lvmd/volumes/worker/intent_log.hpp"
@@ -57,14 +58,15 @@ class VolumeGroupOwner {
   // that runs LVM.
   void resume() { recovery_.resume(); }
   // The work between requests: finishes or undoes incomplete changes of an earlier worker
-  // (P-INTENT-1), then checks lvmd's volumes (P-REPAIR-1). due() is the time until work() has
-  // something to do; 0: now; absent: nothing before wake(). work() does one step, which takes about
-  // as long as a request. It returns true if the state or hidden() may have changed.
+  // (P-INTENT-1), checks lvmd's volumes (P-REPAIR-1), and erases (P-ERASE-3). due() is the time
+  // until work() has something to do; 0: now; absent: nothing before wake(). work() does one step,
+  // which takes about as long as a request. It returns true if the state or hidden() may have
+  // changed.
   [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
   [[nodiscard]] bool work();
   // Completes the work that must not wait for the next worker. Call it before the worker ends.
   void finish() { scans_.finish(); }
-  // Call when the group may have become usable. Makes open intents and the repair due again.
+  // Call when the group may have become usable. Makes that work due again.
   void wake();
 
   // For poll(): readable if there are messages of kernel or udev. Then call receive_uevents().
@@ -99,6 +101,8 @@ class VolumeGroupOwner {
   // The part of carry_out() that removes `lv`.
   [[nodiscard]] Status carry_out_removal(const Plan& plan, const model::LogicalVolume& lv,
                                          model::VgState& state);
+  // As Erasures::Remover.
+  [[nodiscard]] Status remove_erased(const model::LogicalVolume& lv, model::VgState& state);
   // Verifies a creation or an expansion, and completes a new volume, which has no `before`.
   [[nodiscard]] Status finish(const Intent& intent,
                               const std::optional<model::LogicalVolume>& before,
@@ -132,6 +136,7 @@ class VolumeGroupOwner {
   IntentLog intents_;
   Recovery recovery_;
   Repair repair_;
+  Erasures erasures_;
 };
 
 }  // namespace lvmd::volumes::worker

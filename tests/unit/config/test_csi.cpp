@@ -8,11 +8,18 @@ using namespace lvmd::config;
 
 namespace {
 
+constexpr std::string_view kErasingClass =
+    "device-classes:\n"
+    "- {name: ssd, volume-group: vg,\n"
+    "   erase: zero}\n";
+
 // `text` below the key `csi`, from line 5 on.
-std::string csi_with(const std::string& text) { return std::string{kOneClass} + "csi:\n" + text; }
+std::string csi_with(const std::string& text) {
+  return std::string{kErasingClass} + "csi:\n" + text;
+}
 
 std::string with_csi(const std::string& value) {
-  return std::string{kOneClass} + "csi: " + value + "\n";
+  return std::string{kErasingClass} + "csi: " + value + "\n";
 }
 
 }  // namespace
@@ -87,4 +94,23 @@ TEST_CASE("the number of volumes is a whole number up to a million [P-CFG-64]", 
 
 TEST_CASE("an unknown key of csi is a warning [P-CFG-3]", "[config]") {
   CHECK(warnings_of(csi_with("  driver: x\n")).size() == 1);
+}
+
+TEST_CASE("with csi, a thick class without erase is a warning, also if strict [P-CFG-45]",
+          "[config]") {
+  const std::string one{kOneClass};
+  const auto warnings = warnings_of(one + "csi: {}\nstrict: true\n");
+  REQUIRE(warnings.size() == 1);
+  CHECK(warnings.front().contains("device-classes[0].erase: is not set"));
+  CHECK(warnings_of(one + "  erase: none\ncsi: {}\n").empty());
+}
+
+TEST_CASE("erase and its rate have defaults and are checked [P-CFG-45, P-CFG-46]", "[config]") {
+  const std::string one{kOneClass};
+  CHECK(class_of(one).erase == lvmd::model::Erase::kNone);
+  CHECK(class_of(one).erase_rate_mib == 100U);
+  CHECK(class_of(one + "  erase: discard\n").erase == lvmd::model::Erase::kDiscard);
+  CHECK(class_of(one + "  erase-rate-mib: 7\n").erase_rate_mib == 7U);
+  CHECK(error_of(one + "  erase: zeros\n").contains("device-classes[0].erase: "));
+  CHECK(error_of(one + "  erase-rate-mib: 0\n").contains("must be at least 1"));
 }

@@ -35,7 +35,7 @@ inline model::LogicalVolume sample_volume(std::string name, model::LvRole role,
   lv.pool = std::move(pool);
   lv.size = {10 * kExtentSize.value};
   lv.path = "/dev/vg0/" + lv.name;
-  lv.attr = "-wi-a-----";
+  lv.attr = lv.role == model::LvRole::kThinPool ? "twi-aotz--" : "-wi-a-----";
   return lv;
 }
 

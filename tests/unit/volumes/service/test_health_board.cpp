@@ -24,7 +24,8 @@ struct Rig {
        .observer_runs = [this](std::string_view /*name*/) { return observer; },
        .observer_step = [this](std::string_view name) { return find(observer_steps, name); },
        .worker_step = [this](std::string_view name) { return find(worker_steps, name); },
-       .worker_warnings = [](std::string_view /*name*/) { return std::vector<std::string>{}; }}};
+       .worker_warnings = [](std::string_view /*name*/) { return std::vector<std::string>{}; },
+       .erasure = [](std::string_view /*name*/) { return std::string{}; }}};
 
   static std::optional<Step> find(const std::map<std::string, Step, std::less<>>& steps,
                                   std::string_view name) {
@@ -284,4 +285,15 @@ TEST_CASE("warnings about a group that serves are reported [P-HEALTH-9, P-STATE-
       CHECK_THAT(report.reason, Catch::Contains(text));
   }
   CHECK(rig.report("vg/vg1").reason.empty());
+}
+
+TEST_CASE("health warns of a pool that does not zero new chunks [P-HEALTH-9]", "[server]") {
+  Rig rig;
+  auto pool = sample_volume("pool0", model::LvRole::kThinPool);
+  const bool zeroes = GENERATE(true, false);
+  pool.attr = zeroes ? "twi-aotz--" : "twi-aot---";
+  rig.read_model.apply(sample_state("vg0", 1, 10, {pool}));
+  rig.board.refresh();
+  CHECK(rig.report("vg/vg0").serves);
+  CHECK(rig.report("vg/vg0").reason.contains("lvchange -Zy vg0/pool0") != zeroes);
 }

@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 
 #include "lvmd/base/reason.hpp"
+#include "lvmd/volumes/worker/extent_set.hpp"
 #include "sample_group.hpp"
 
 using lvmd::Code;
@@ -103,4 +104,42 @@ TEST_CASE("only thin volumes of another pool need their thin origin [P-REMOVE-4]
   elsewhere.pool = "pool1";
   CHECK(plan("thin1", "thin", with(sample_group(), snapshot)));
   CHECK_FALSE(plan("thin1", "thin", with(sample_group(), elsewhere)));
+}
+
+TEST_CASE("a volume is renamed for its erasure if that reaches all data [P-ERASE-1, P-ERASE-5]",
+          "[worker]") {
+  auto classes = classes_of_vg0();
+  for (auto& device_class : classes.device_classes) device_class.erase = model::Erase::kZero;
+  auto state = sample_group();
+  const auto last_command = [&](const char* name, const char* device_class) {
+    const auto planned = plan_remove(state, classes, {.name = name, .device_class = device_class});
+    REQUIRE(planned);
+    const auto recorded = lvmd::volumes::worker::intent_from_text(to_text(planned->intent));
+    REQUIRE(recorded);
+    CHECK(recorded->erase == model::Erase::kZero);
+    return planned->commands.back().line().value();
+  };
+  CHECK(last_command("plain", "ssd") ==
+        "lvrename vg0/plain vg0/e7a5ed00-0000-8000-8000-000000000010");
+  CHECK(last_command("thin1", "thin").ends_with("1d"));
+  SECTION("a cache") { state.logical_volumes[1].segment_type = "cache"; }
+  SECTION("a thick snapshot") { state.logical_volumes[1].role = model::LvRole::kCowSnapshot; }
+  SECTION("a missing PV") { state.physical_volumes[0].missing = true; }
+  SECTION("a full metadata area") { state.copies.longest_text = {4096}; }
+  CHECK(last_command("plain", "ssd").starts_with("lvremove "));
+}
+
+TEST_CASE("the extents of a removed volume follow from two states [P-ERASE-5]", "[worker]") {
+  namespace w = lvmd::volumes::worker;
+  auto state = sample_group();
+  auto& pv = state.physical_volumes[1];
+  pv.free_starts = {10, 100};
+  pv.free_areas = {{5}, {50}};
+  const w::ExtentSet used = w::used_extents(state);
+  CHECK(w::extent_count(used).value == 345U);
+  pv.free_starts = {0, 100};
+  pv.free_areas = {{20}, {100}};
+  const w::ExtentSet freed{{pv.id, 0, 10}, {pv.id, 15, 20}, {pv.id, 150, 200}};
+  CHECK(w::intersection_of(used, w::free_extents(state)) == freed);
+  CHECK(w::union_of(used, freed) == used);
 }

@@ -1,0 +1,45 @@
+#include "lvmd/model/erasure.hpp"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+
+#include "lvmd/model/membership.hpp"
+
+namespace lvmd::model {
+
+std::string_view name_of(Erase erase) {
+  if (erase == Erase::kNone) return "none";
+  return erase == Erase::kZero ? "zero" : "discard";
+}
+
+std::optional<Erase> parse_erase(std::string_view text) {
+  for (const Erase erase : {Erase::kNone, Erase::kDiscard, Erase::kZero})
+    if (name_of(erase) == text) return erase;
+  return std::nullopt;
+}
+
+std::string new_erasure_name(const VolumeGroup& group, ErasureKind kind) {
+  // vgcfgrestore can repeat a seqno.
+  for (std::uint64_t number = group.seqno;; ++number) {
+    std::string name = fmt::format("{}{:011x}{}", kErasurePrefix, number, static_cast<char>(kind));
+    if (group.find(name) == nullptr) return name;
+  }
+}
+
+std::optional<ErasureKind> erasure_of(const LogicalVolume& lv) {
+  if (!lv.name.starts_with(kErasurePrefix) || !is_object_uid(lv.name)) return std::nullopt;
+  if (lv.role != LvRole::kPlain && lv.role != LvRole::kThin) return std::nullopt;
+  for (const auto kind : {ErasureKind::kZero, ErasureKind::kDiscard, ErasureKind::kFreeSpace})
+    if (lv.name.back() == static_cast<char>(kind)) return kind;
+  return std::nullopt;
+}
+
+Bytes size_under_erasure(const VolumeGroup& group) {
+  Bytes total;
+  for (const LogicalVolume& lv : group.logical_volumes)
+    if (erasure_of(lv)) total.value += lv.size.value;
+  return total;
+}
+
+}  // namespace lvmd::model

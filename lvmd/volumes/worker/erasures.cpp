@@ -1,0 +1,242 @@
+#include "lvmd/volumes/worker/erasures.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <csignal>
+#include <fstream>
+#include <system_error>
+
+#include "lvmd/base/files.hpp"
+#include "lvmd/base/log.hpp"
+#include "lvmd/base/state_directory.hpp"
+#include "lvmd/model/available.hpp"
+#include "lvmd/model/mapped_name.hpp"
+#include "lvmd/model/pool_health.hpp"
+#include "lvmd/volumes/worker/commands.hpp"
+#include "lvmd/volumes/worker/device_checks.hpp"
+#include "lvmd/volumes/worker/eraser.hpp"
+#include "lvmd/volumes/worker/removal.hpp"
+#include "lvmd/volumes/worker/udev_sync.hpp"
+#include "lvmd/volumes/worker/volume_node.hpp"
+
+namespace lvmd::volumes::worker {
+namespace {
+
+constexpr std::chrono::milliseconds kEraserInterval{200};
+constexpr std::chrono::seconds kFirstErasureRetry{2};
+constexpr std::chrono::seconds kLongestErasureRetry{30};
+constexpr std::chrono::minutes kProgressLogInterval{1};
+constexpr const char* kCheckpoints = "checkpoints";
+constexpr const char* kWholeGroup = "anything";
+constexpr const char* kFreedExtents = "freed extents";
+constexpr const char* kAllFreeSpace = "the free space";
+
+Status check_erasable(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  if (!lv.pool.empty())
+    if (const auto pool = model::find_usable_pool(group, {.name = lv.pool}); !pool)
+      return std::unexpected(pool.error());
+  return check_not_needed(group, lv);
+}
+
+}  // namespace
+
+std::optional<std::chrono::milliseconds> Erasures::due() const {
+  if (!running_ && !examine_at_) return std::nullopt;
+  Moment next = examine_at_.value_or(watch_at_);
+  if (running_) next = std::min(next, watch_at_);
+  return std::max(std::chrono::milliseconds{0}, std::chrono::ceil<std::chrono::milliseconds>(
+                                                    next - std::chrono::steady_clock::now()));
+}
+
+bool Erasures::step() {
+  if (running_) watch_eraser();
+  const bool changed = examine_at_ && *examine_at_ <= std::chrono::steady_clock::now() && examine();
+  watch_at_ = std::chrono::steady_clock::now() + kEraserInterval;
+  report();
+  return changed;
+}
+
+Status Erasures::take_over(model::VgState& state) {
+  if (!has_work(*state.group)) return {};
+  busy_ = true;
+  wake();
+  return reclaimer_.reclaim_removed(state);
+}
+
+bool Erasures::has_work(const model::VolumeGroup& group) const {
+  return model::size_under_erasure(group).value != 0 || reclaimer_.has_records();
+}
+
+std::filesystem::path Erasures::checkpoint_of(const model::LogicalVolume& lv) const {
+  return directory_ / kCheckpoints / fmt::format("{}.{}", lv.name, lv.id);
+}
+
+bool Erasures::is_erased(const model::LogicalVolume& lv) const {
+  return read_checkpoint(checkpoint_of(lv)) == lv.size;
+}
+
+std::uint32_t Erasures::rate_of(const model::LogicalVolume& lv) const {
+  for (const model::DeviceClass& device_class : catalog_.device_classes)
+    if (device_class.volume_group == executor_.volume_group() &&
+        (device_class.thin_pool ? device_class.thin_pool->name == lv.pool : lv.pool.empty()))
+      return device_class.erase_rate_mib;
+  return model::kDefaultEraseRateMib;
+}
+
+bool Erasures::may_try(const std::string& subject) const {
+  const auto found = setbacks_.find(subject);
+  return found == setbacks_.end() || found->second.retry_at <= std::chrono::steady_clock::now();
+}
+
+bool Erasures::note(const std::string& subject, const Status& outcome) {
+  if (outcome) {
+    setbacks_.erase(subject);
+    return true;
+  }
+  Setback& setback = setbacks_[subject];
+  const std::string message =
+      fmt::format("cannot erase {}: {}. lvmd keeps trying", subject, outcome.error().message);
+  if (std::exchange(setback.message, message) != message)
+    log::warning(message, {{log::kVg, executor_.volume_group()}});
+  if (may_try(subject)) {
+    setback.delay = std::clamp(2 * setback.delay, kFirstErasureRetry, kLongestErasureRetry);
+    setback.retry_at = std::chrono::steady_clock::now() + setback.delay;
+  }
+  return false;
+}
+
+void Erasures::watch_eraser() {
+  const model::LogicalVolume& lv = running_->lv;
+  if (read_checkpoint(checkpoint_of(lv)) != running_->resumed_at) setbacks_.erase(lv.path);
+  const bool has_old_rate = rate_of(lv) != running_->rate_mib;
+  if (has_old_rate) running_->process.kill(SIGKILL);
+  const auto ended = running_->process.try_wait();
+  if (ended && !*ended) return;
+  std::string said = read_all(running_->process.errors.get(), kEraserName).value_or("");
+  if (!is_erased(lv) && !has_old_rate) {
+    if (said.empty()) said = ended ? describe(**ended) : ended.error().message;
+    note(lv.path, fail(Code::kInternal, "{}: {}", kEraserName, said));
+  } else if (!said.empty()) {
+    log::warning(fmt::format("{}: {}", lv.path, said),
+                 {{log::kVg, executor_.volume_group()}, {log::kLv, lv.name}});
+  }
+  running_.reset();
+  wake();
+}
+
+bool Erasures::examine() {
+  examine_at_.reset();
+  // The server reports when the group appears.
+  if (!busy_ && !group_.access()) return false;
+  const Moment begin = std::chrono::steady_clock::now();
+  model::VgState state = group_.read();
+  const std::uint64_t seqno = state.group ? state.group->seqno : 0;
+  if (state.group) update_queue(*state.group);
+  // A commit without a PV would mark the PV as missing until an administrator restores it.
+  if (busy_ && state.group && note(kWholeGroup, model::check_complete(*state.group))) {
+    advance(state);
+    if (state.group) update_queue(*state.group);
+  }
+  if (busy_ && !state.group) note(kWholeGroup, std::unexpected(state.group.error()));
+  // An earlier retry waits for the eraser or for the group, and both lead here again.
+  for (const auto& [subject, setback] : setbacks_)
+    if (setback.retry_at > begin)
+      examine_at_ = std::min(examine_at_.value_or(setback.retry_at), setback.retry_at);
+  return state.group && state.group->seqno != seqno;
+}
+
+void Erasures::update_queue(const model::VolumeGroup& group) {
+  for (const model::LogicalVolume& lv : queue_)
+    if (group.find(lv.name) == nullptr) setbacks_.erase(lv.path);
+  queue_.clear();
+  for (const model::LogicalVolume& lv : group.logical_volumes)
+    if (model::erasure_of(lv)) queue_.push_back(lv);
+  free_space_left_ = reclaimer_.free_space_left(group);
+  busy_ = has_work(group);
+  if (!busy_) setbacks_.clear();
+  if (std::error_code error; queue_.empty())
+    std::filesystem::remove_all(directory_ / kCheckpoints, error);
+}
+
+void Erasures::advance(model::VgState& state) {
+  if (may_try(kFreedExtents)) note(kFreedExtents, reclaimer_.reclaim_removed(state));
+  for (const model::LogicalVolume& lv : queue_) {
+    if (running_ || !state.group) break;
+    if (!is_erased(lv) || !may_try(lv.path)) continue;
+    Status done = check_erasable(*state.group, lv);
+    if (done) done = remover_(lv, state);
+    if (!note(lv.path, done)) continue;
+    std::error_code error;
+    std::filesystem::remove(checkpoint_of(lv), error);
+    log::info(fmt::format("erased and removed {}", lv.path),
+              {{log::kVg, state.name}, {log::kLv, lv.name}});
+  }
+  if (state.group && may_try(kAllFreeSpace))
+    note(kAllFreeSpace, reclaimer_.advance_free_space(state));
+  if (running_ || !state.group) return;
+  update_queue(*state.group);
+  for (const model::LogicalVolume& lv : queue_) {
+    if (is_erased(lv) || !may_try(lv.path)) continue;
+    if (const Status started = start(lv, state); !started) {
+      note(lv.path, started);
+      // A request may run before the next LV is tried.
+      wake();
+    }
+    return;
+  }
+}
+
+Status Erasures::start(const model::LogicalVolume& lv, model::VgState& state) {
+  if (auto erasable = check_erasable(*state.group, lv); !erasable) return erasable;
+  if (auto unused = check_unused(state.group->id, lv); !unused) return unused;
+  limit_backlog(lv.name, executor_);
+  for (const lvm::LvmCommand& command :
+       make_writable_commands(state.name, lv, needs_udev_sync(*state.group, lv)))
+    if (auto done = executor_.run(command); !done) return done;
+  state = group_.read();
+  if (!state.group) return std::unexpected(state.group.error());
+  const model::LogicalVolume* const active = state.group->find(lv.name);
+  if (active == nullptr || !active->is_active())
+    return fail(Code::kInternal, "LVM did not activate it: check volume_list in lvm.conf");
+  const auto node = kernel_node(*active->device);
+  if (!node) return std::unexpected(node.error());
+  // Zeros would allocate the whole thin volume.
+  const bool discards = !lv.pool.empty() || model::erasure_of(lv) == model::ErasureKind::kDiscard;
+  const EraserJob job{.node = *node,
+                      .uuid = model::mapped_uuid(state.group->id, lv.id),
+                      .size = lv.size,
+                      .method = discards ? model::Erase::kDiscard : model::Erase::kZero,
+                      .rate_mib = rate_of(lv),
+                      .checkpoint = checkpoint_of(lv)};
+  const model::Bytes from = read_checkpoint(job.checkpoint);
+  auto process = start_eraser(job);
+  if (!process) return std::unexpected(process.error());
+  running_.emplace(Running{
+      .lv = lv, .rate_mib = job.rate_mib, .resumed_at = from, .process = std::move(*process)});
+  log::info(fmt::format("erasing {} ({}) from byte {} of {}", lv.path, model::name_of(job.method),
+                        from.value, lv.size.value),
+            {{log::kVg, state.name}, {log::kLv, lv.name}});
+  return {};
+}
+
+void Erasures::report() {
+  std::uint64_t left = free_space_left_.value_or(model::Bytes{}).value;
+  for (const model::LogicalVolume& lv : queue_)
+    left += model::minus_floor_zero(lv.size, read_checkpoint(checkpoint_of(lv))).value;
+  std::string text;
+  if (!queue_.empty() || free_space_left_ || !setbacks_.empty())
+    text = fmt::format("volume group {} is erasing {}: {} MiB left", executor_.volume_group(),
+                       free_space_left_ ? "its free space" : "removed volumes", left >> 20U);
+  if (!setbacks_.empty()) text += "; " + setbacks_.begin()->second.message;
+  if (setbacks_.size() > 1) text += fmt::format("; the log has {} more", setbacks_.size() - 1);
+  if (std::exchange(reported_, text) == text) return;
+  events_.erasure_changed(text, left, setbacks_.size());
+  if (free_space_left_) std::ofstream{directory_ / kFreeSpaceProgress} << text << '\n';
+  if (const Moment now = std::chrono::steady_clock::now(); !text.empty() && now >= log_at_) {
+    log::info(text, {{log::kVg, executor_.volume_group()}});
+    log_at_ = now + kProgressLogInterval;
+  }
+}
+
+}  // namespace lvmd::volumes::worker
