@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -19,6 +20,7 @@ namespace {
 
 constexpr std::string_view kMark = "lvmd-torture ";
 constexpr std::size_t kShownBytes = 16;
+constexpr std::int64_t kReadBytes = 256 * kBlockBytes;
 
 struct FreeAligned {
   void operator()(char* buffer) const {
@@ -75,7 +77,8 @@ std::string other(std::span<const char> block) {
 }
 
 std::string content_of(std::span<const char> block, std::int64_t offset) {
-  if (std::ranges::all_of(block, [](char letter) { return letter == 0; })) return "zeros";
+  static constexpr std::array<char, kBlockBytes> kZeros{};
+  if (std::memcmp(block.data(), kZeros.data(), kZeros.size()) == 0) return "zeros";
   const std::string_view text{block.data(), block.size()};
   const std::size_t end = text.find('\n');
   if (!text.starts_with(kMark) || end == std::string_view::npos) return other(block);
@@ -117,12 +120,14 @@ BlocksRead read_blocks(const std::string& device, std::int64_t offset, std::int6
   BlocksRead result;
   const Device opened{device, O_RDONLY};
   if (opened.error() != 0) return {.error = opened.error(), .contents = {}};
-  const Buffer buffer = make_buffer(kBlockBytes);
-  for (std::int64_t at = offset; at < offset + bytes; at += kBlockBytes) {
-    const ssize_t done =
-        ::pread(opened.fd(), buffer.get(), static_cast<std::size_t>(kBlockBytes), at);
-    if (done != kBlockBytes) return {.error = done < 0 ? errno : ENXIO, .contents = {}};
-    ++result.contents[content_of({buffer.get(), static_cast<std::size_t>(kBlockBytes)}, at)];
+  const Buffer buffer = make_buffer(kReadBytes);
+  for (std::int64_t at = offset; at < offset + bytes; at += kReadBytes) {
+    const std::int64_t wanted = std::min(kReadBytes, offset + bytes - at);
+    const ssize_t done = ::pread(opened.fd(), buffer.get(), static_cast<std::size_t>(wanted), at);
+    if (done != wanted) return {.error = done < 0 ? errno : ENXIO, .contents = {}};
+    for (std::int64_t in = 0; in < wanted; in += kBlockBytes)
+      ++result.contents[content_of({buffer.get() + in, static_cast<std::size_t>(kBlockBytes)},
+                                   at + in)];
   }
   return result;
 }

@@ -54,6 +54,8 @@ def _right(entries: list[Entry], injection: Injection) -> float:
     for entry in entries:
         if entry["t"] >= injection.until:
             break
-        status, since = entry["status"], max(entry["t"], injection.healed)
+        # The progress of an erasure changes only the reason.
+        if entry["status"] != status:
+            status, since = entry["status"], max(entry["t"], injection.healed)
     end = since if status == _SERVING else injection.until
     return (end - injection.healed) / 1000

@@ -14,6 +14,7 @@ POOL = "pool"
 POOL_BYTES = 256 * MIB
 OVERPROVISION = 4
 PV_BYTES = 1024 * MIB
+ERASURE_PREFIX = "e7a5ed00-"
 
 
 @dataclass(frozen=True)
@@ -21,6 +22,7 @@ class DeviceClass:
     name: str
     group: str
     thin: bool
+    erases: bool = False
 
 
 GROUPS = ("vg_a", "vg_b")
@@ -28,7 +30,8 @@ FAULTY_GROUP = "vg_a"
 """The group whose devices faults affect. The other group must not be affected."""
 
 CLASSES = {entry.name: entry for entry in (
-    DeviceClass("thick-a", "vg_a", False), DeviceClass("thin-a", "vg_a", True),
+    DeviceClass("thick-a", "vg_a", False, erases=True),
+    DeviceClass("thin-a", "vg_a", True, erases=True),
     DeviceClass("thick-b", "vg_b", False), DeviceClass("thin-b", "vg_b", True))}
 
 LANES = ("thick-a", "thin-a", "thin-a", "thick-b", "thin-b")
@@ -53,9 +56,10 @@ def round_up(size: int) -> int:
 
 CONFIG = """\
 device-classes:
-  - {name: thick-a, volume-group: vg_a, default: true, spare-gb: 0}
+  - {name: thick-a, volume-group: vg_a, default: true, erase: zero, spare-gb: 0}
   - name: thin-a
     volume-group: vg_a
+    erase: zero
     type: thin
     spare-gb: 0
     thin-pool: {name: pool, overprovision-ratio: 4.0}

@@ -19,7 +19,7 @@ Entry = dict[str, Any]
 
 ZEROS = "zeros"
 ANYTHING = "anything"
-"""A thick volume may contain the former content of its extents."""
+"""A thick volume of a class without `erase` may contain the former content of its extents."""
 
 
 @dataclass(frozen=True)
@@ -59,7 +59,8 @@ class Volume:
         return CLASSES[self.device_class].group
 
     def at(self, offset: int) -> set[str]:
-        return self.slots.setdefault(offset, {ZEROS if self.thin else ANYTHING})
+        blank = self.thin or CLASSES[self.device_class].erases
+        return self.slots.setdefault(offset, {ZEROS if blank else ANYTHING})
 
 
 @dataclass
@@ -235,7 +236,14 @@ class Model:
         volume = self.volumes.get(operation["name"])
         for answer in answers.final:
             if volume and volume.surely_there and answer["errno"] == 0:
-                yield from content_findings(volume, operation["offset"], answer["contents"])
+                check = _old_bytes if operation.get("new_extents") else content_findings
+                yield from check(volume, operation["offset"], answer["contents"])
+
+
+def _old_bytes(volume: Volume, offset: int, contents: dict[str, int]) -> Iterator[Finding]:
+    for content in sorted(contents.keys() - {ZEROS}.union(*volume.slots.values())):
+        yield Finding("leaked", f"{volume.group}/{volume.name} has the old bytes \"{content}\" in "
+                      f"its new extents from {offset} on")
 
 
 def content_findings(volume: Volume, offset: int, contents: dict[str, int]) -> Iterator[Finding]:

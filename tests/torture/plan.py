@@ -112,6 +112,7 @@ class _Lane:
         birth = self._birth(name)
         made = self._add("create", name=name, size=size, tags=tags, birth=birth)
         self._volumes.append(_Planned(name, birth, round_up(size), made_by=made))
+        self._read_new_extents(self._volumes[-1], 0)
 
     def _snapshot(self) -> None:
         source = self._pick()
@@ -132,8 +133,14 @@ class _Lane:
         if volume is None or volume.size + EXTENT >= _LARGEST:
             return
         size = self._size(volume.size)
-        volume.size = round_up(size)
+        before, volume.size = volume.size, round_up(size)
         self._add("resize", name=volume.name, size=size)
+        self._read_new_extents(volume, before)
+
+    def _read_new_extents(self, volume: _Planned, offset: int) -> None:
+        if self._class.erases:
+            self._add("read", name=volume.name, device=self._device(volume), offset=offset,
+                      bytes=volume.size - offset, new_extents=True)
 
     def _remove(self) -> None:
         volume = self._pick()

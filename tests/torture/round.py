@@ -120,6 +120,9 @@ class Round:
         if not self._stage.end_client(_PATIENCE_SECONDS + 30):
             found.append(Finding("stuck", "the client did not end"))
             self._stage.kill_client()
+        said = self._stage.await_erasures(_PATIENCE_SECONDS)
+        if said:
+            found.append(Finding("stuck", f"the erasures did not end: {said}"))
         return found
 
     def _compare(self) -> list[Finding]:

@@ -9,7 +9,8 @@ from typing import Any
 from tools.vm import Machine
 
 from . import facts
-from .layout import CONFIG, GROUPS, POOL, POOL_BYTES, PVS, SLOT, linear_table
+from .layout import (CONFIG, ERASURE_PREFIX, EXTENT, GROUPS, POOL, POOL_BYTES, PVS, SLOT,
+                     linear_table)
 from .model import Entry, Operation, Volume
 from .plan import lines
 
@@ -56,7 +57,7 @@ udevadm settle
 _AWAIT_ACTIVE = f"""
 while test $SECONDS -lt {_BOOT_SECONDS}; do
   inactive=$(lvs --noheadings --config backup/backup=0 -o lv_name --select 'lv_active=""' {" ".join(GROUPS)}) &&
-    test -z "$inactive" && exit 0
+    test -z "$(grep -v {ERASURE_PREFIX} <<<"$inactive")" && exit 0
   sleep 0.5
 done
 exit 1
@@ -91,9 +92,10 @@ class Stage:
 
     def _create_pool(self, group: str) -> None:
         # The pool is on the first PV only, so that faults of the other PVs do not affect it.
+        # Data, metadata and spare always get the same extents, because nothing erases them.
         first = next(pv for pv, (owner, _) in PVS.items() if owner == group)
         self.shell(f"lvcreate -q -y --type thin-pool -L {POOL_BYTES}b -n {POOL} {group} "
-                   f"/dev/mapper/{first}")
+                   f"/dev/mapper/{first}:0-{POOL_BYTES // EXTENT + 1}")
 
     def reset_pools(self, state: str) -> None:
         """Removes all thin volumes. `state` is as `Fault.pools`."""
@@ -135,6 +137,16 @@ class Stage:
         done = self.machine.run(
             f"while test $SECONDS -lt {seconds}; do timeout 15 lvmd health >/tmp/torture-health 2>&1 "
             "&& exit 0; sleep 0.5; done; cat /tmp/torture-health; exit 1", timeout=seconds * 2 + 60)
+        return "" if done.exit_code == 0 else done.output.strip()
+
+    def await_erasures(self, seconds: int) -> str:
+        """"" when the space of all removed volumes is free; the output of `lvmd health` if that
+        takes too long."""
+        done = self.machine.run(
+            f"while test $SECONDS -lt {seconds}; do said=$(timeout 15 lvmd health 2>&1) && "
+            "[[ $said != *'is erasing'* ]] && "
+            f"[[ $(timeout 60 lvs -o lv_name {' '.join(GROUPS)} 2>&1) != *{ERASURE_PREFIX}* ]] && "
+            'exit 0; sleep 0.5; done; echo "health: $said"; exit 1', timeout=seconds * 2 + 60)
         return "" if done.exit_code == 0 else done.output.strip()
 
     def start_client(self, number: int, plan: list[Operation], patience: int) -> None:

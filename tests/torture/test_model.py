@@ -177,6 +177,13 @@ class Contents(unittest.TestCase):
         self.assertEqual(kinds(found), ["wrong"])
         self.assertEqual(self.model.volumes["x"].at(0), {"x.1.0/1", "x.1.0/2"})
 
+    def test_old_bytes_in_new_extents_are_leaked(self) -> None:
+        read = write(1, 0) | {"do": "read", "new_extents": True}
+        for content, expected in (("zeros", []), ("y.1.0/1", ["leaked"])):
+            found = Model().replay([create() | {"class": "thick-a"}, read],
+                                   made() + answered(1, errno=0, contents={content: 1}))
+            self.assertEqual(kinds(found), expected)
+
     def test_a_snapshot_keeps_what_its_source_had(self) -> None:
         self.model.replay([create(), write(1, 1), snapshot(2, "s", "x"), write(3, 3)],
                           made() + wrote(1) + made(2) + wrote(3))
