@@ -59,10 +59,12 @@ device-classes:
     volume-group: $volume_group
     default: true
     spare-gb: 0
+    erase: zero
   - name: thin
     volume-group: $volume_group
     type: thin
     spare-gb: 0
+    erase: zero
     thin-pool:
       name: pool
       overprovision-ratio: 5.0
@@ -145,6 +147,7 @@ run grpcurl -plaintext -d '{"name":"snap","device_class":"thin"}' "unix://$socke
 say "The manifest is deleted, and the volume is removed"
 run rm "$manifests/demo.yaml"
 until_true "the volume to go" sh -c "! lvs $volume_group/$uuid"
+until_true "its erasure" sh -c "! lvs $volume_group | grep e7a5ed00-"
 show_volumes
 left=$(lvs --noheadings -o lv_name -S 'lv_name!=pool' $volume_group | wc -l)
 [ "$left" -eq 0 ]

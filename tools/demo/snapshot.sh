@@ -55,9 +55,10 @@ mkdir -p "$(dirname "$repository")" /etc/topolvm
 run mount /dev/disk/by-id/virtio-data4 "$(dirname "$repository")"
 cat >/etc/topolvm/lvmd.yaml <<'YAML'
 device-classes:
-  - {name: slow, volume-group: vg-slow, default: true, spare-gb: 0}
+  - {name: slow, volume-group: vg-slow, default: true, spare-gb: 0, erase: zero, erase-rate-mib: 1000}
   - name: fast
     volume-group: vg-fast
+    erase: zero
     type: thin
     spare-gb: 0
     thin-pool: {name: pool, overprovision-ratio: 5.0}
@@ -102,6 +103,7 @@ say "The volume and its snapshot are removed"
 call lvmd.v1.MountService/Unmount '{"name":"data","device_class":"fast"}'
 call proto.LVService/RemoveLV '{"name":"data","device_class":"fast"}'
 call proto.LVService/RemoveLV '{"name":"data-snap","device_class":"fast"}'
+until_true "the erasure" sh -c "! lvs vg-fast | grep e7a5ed00-"
 run lvs -o lv_name,lv_size vg-fast
 
 say "A new, blank volume in the other group; the backup is restored onto it and verified"
@@ -124,6 +126,7 @@ call lvmd.v1.TransferService/DeleteBackup "{\"id\":\"wednesday\",$target,\"backu
 watch DELETE wednesday
 call lvmd.v1.MountService/Unmount '{"name":"data-again","device_class":"slow"}'
 call proto.LVService/RemoveLV '{"name":"data-again","device_class":"slow"}'
+until_true "the erasure" sh -c "! lvs vg-slow | grep e7a5ed00-"
 left=$(lvs --noheadings -o lv_name -S 'lv_name!=pool' vg-fast vg-slow | wc -l)
 [ "$left" -eq 0 ]
 [ "$(RESTIC_PASSWORD=$password restic -r "$repository" --json snapshots)" = '[]' ]
