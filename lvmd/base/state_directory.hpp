@@ -1,5 +1,4 @@
-// Paths below lvmd's state directory. The worker writes these files; the supervisor reads the names
-// before it starts the first worker.
+// Paths below lvmd's state directory, which the supervisor, the workers and the observers share.
 #pragma once
 
 #include <csignal>
@@ -7,6 +6,14 @@
 #include <string_view>
 
 namespace lvmd {
+
+inline constexpr const char* kStateDirectory = "/var/lib/lvmd";
+
+// The file with the UUID of a volume group [P-STATE-11].
+[[nodiscard]] inline std::filesystem::path uuid_record(const std::filesystem::path& state_directory,
+                                                       std::string_view volume_group) {
+  return state_directory / "volume-groups" / volume_group;
+}
 
 // The folder of the open intents of a volume group for new volumes, which are hidden from callers
 // [P-INTENT-1]. Each file has the name of its volume.

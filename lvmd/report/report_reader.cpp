@@ -195,12 +195,18 @@ Result<model::VolumeGroup> parse_group(const json& report, const ReportRow& head
 
 }  // namespace
 
-std::vector<std::string> report_arguments(std::string_view vg_name) {
+std::vector<std::string> report_arguments(std::string_view vg_name, const std::string& devices) {
   // With backup=0, because otherwise LVM writes the copies of the metadata if the backup is out of
   // date. It then prints a line into the report if there are many archives.
-  std::vector<std::string> arguments{
-      "fullreport", "--reportformat", "json",     "--units",         "b",
-      "--nosuffix", "--all",          "--config", "backup{backup=0}"};
+  std::vector<std::string> arguments{"fullreport",
+                                     "--reportformat",
+                                     "json",
+                                     "--units",
+                                     "b",
+                                     "--nosuffix",
+                                     "--all",
+                                     "--config",
+                                     "backup{backup=0}" + devices};
   for (const auto& [part, fields] : kFields)
     arguments.insert(arguments.end(), {"--configreport", part, "-o", fields});
   arguments.emplace_back(vg_name);
@@ -208,8 +214,8 @@ std::vector<std::string> report_arguments(std::string_view vg_name) {
 }
 
 Result<std::string> run_report(const std::string& lvm_path, const std::string& vg_name,
-                               std::chrono::milliseconds time_limit) {
-  auto printed = run_program(lvm_path, report_arguments(vg_name), time_limit);
+                               std::chrono::milliseconds time_limit, const std::string& devices) {
+  auto printed = run_program(lvm_path, report_arguments(vg_name, devices), time_limit);
   if (!printed) return std::unexpected(printed.error());
   return std::move(printed->out);
 }

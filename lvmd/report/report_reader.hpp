@@ -12,8 +12,10 @@
 
 namespace lvmd::report {
 
-// The arguments for the lvm program that print the report for parse_report().
-[[nodiscard]] std::vector<std::string> report_arguments(std::string_view vg_name);
+// The arguments for the lvm program that print the report for parse_report(). `devices`: the
+// settings of model::only_devices(); if empty, LVM selects the devices.
+[[nodiscard]] std::vector<std::string> report_arguments(std::string_view vg_name,
+                                                        const std::string& devices = {});
 
 // The group with all fields that the report has, including devices and pool usage. Unavailable if
 // the group is not in the report, or is exported. Internal, with the name of the field, if the text
@@ -25,6 +27,7 @@ namespace lvmd::report {
 // `time_limit`. Errors as in run_program().
 [[nodiscard]] Result<std::string> run_report(const std::string& lvm_path,
                                              const std::string& vg_name,
-                                             std::chrono::milliseconds time_limit);
+                                             std::chrono::milliseconds time_limit,
+                                             const std::string& devices = {});
 
 }  // namespace lvmd::report

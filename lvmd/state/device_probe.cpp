@@ -17,6 +17,7 @@
 #include <thread>
 
 #include "lvmd/base/files.hpp"
+#include "lvmd/state/device_stack.hpp"
 
 namespace lvmd::state {
 namespace {
@@ -34,7 +35,8 @@ bool is_candidate(const std::filesystem::path& device) {
       name.starts_with("fd"))
     return false;
   const std::string size = first_line(device / "size");
-  return !size.empty() && size != "0" && !first_line(device / "dm/uuid").starts_with("LVM-");
+  return !size.empty() && size != "0" && !first_line(device / "dm/uuid").starts_with("LVM-") &&
+         !is_kubelets_loop(device);
 }
 
 // Never returns. After fork(), only system calls are allowed.

@@ -29,13 +29,15 @@ class DeviceProbe {
   static constexpr std::chrono::seconds kPatience{2};
 
   // The sorted names below /dev ("sdb", "dm-3") of the devices that did not respond within
-  // kPatience. Skips LVM's volumes and devices without a size. A device that cannot be opened, or
-  // whose read fails, has responded. Blocks for at most kPatience. Internal if a process cannot be
-  // started.
+  // kPatience. Skips LVM's volumes, kubelet's loop devices and devices without a size. A device
+  // that cannot be opened, or whose read fails, has responded. Blocks for at most kPatience.
+  // Internal if a process cannot be started.
   [[nodiscard]] Result<std::vector<std::string>> unresponsive();
 
   // The devices of earlier calls that still do not respond. Starts no process and does not block.
   [[nodiscard]] std::vector<std::string> still_unresponsive();
+
+  [[nodiscard]] const std::string& block_devices() const { return block_devices_; }
 
  private:
   void reap();

@@ -1,18 +1,27 @@
 #include "lvmd/state/hidden_devices.hpp"
 
 #include <fmt/format.h>
+#include <libdevmapper.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include <algorithm>
-#include <cctype>
+#include <array>
 #include <cerrno>
 #include <fstream>
+#include <iomanip>
+#include <iterator>
+#include <map>
+#include <set>
+#include <span>
 #include <sstream>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
 #include "lvmd/base/files.hpp"
+#include "lvmd/base/unique_c.hpp"
+#include "lvmd/model/device_filter.hpp"
 #include "lvmd/state/device_probe.hpp"
 
 namespace lvmd::state {
@@ -20,6 +29,9 @@ namespace {
 
 constexpr const char* kSystemDirectory = "/etc/lvm";
 constexpr std::string_view kDefaultFilter = R"(["a|.*|"])";
+// The types of ids in a devices file that a device on a volume can have, besides "devname".
+constexpr std::array<std::string_view, 5> kVirtualIds{"loop_file", "lvmlv_uuid", "crypt_uuid",
+                                                      "md_uuid", "mpath_uuid"};
 constexpr const char* kCopy = "/run/lvmd/lvm-XXXXXX";
 
 std::string whole(const std::filesystem::path& path) {
@@ -28,15 +40,16 @@ std::string whole(const std::filesystem::path& path) {
   return text.str();
 }
 
-// The value of the line `key=value` in lvmconfig's output; empty if there is none.
-std::string value_of(std::string_view printed, std::string_view key) {
-  while (!printed.empty()) {
-    const std::string_view line = printed.substr(0, printed.find('\n'));
-    printed.remove_prefix(std::min(line.size() + 1, printed.size()));
-    if (line.starts_with(key) && line.substr(key.size()).starts_with('='))
-      return std::string{line.substr(key.size() + 1)};
+// The strings of a value in lvmconfig's output.
+std::vector<std::string> strings_in(const std::string& value) {
+  std::vector<std::string> strings;
+  std::istringstream text{value};
+  for (char c = 0; text.get(c);) {
+    if (c != '"') continue;
+    text.unget();
+    text >> std::quoted(strings.emplace_back());
   }
-  return {};
+  return strings;
 }
 
 std::string without_quotes(std::string text) {
@@ -54,31 +67,135 @@ std::vector<std::string> ids_of(const std::string& device) {
   return ids;
 }
 
+// Versions of LVM differ in how they write the blanks of an id.
+std::string comparable_id(std::string id) {
+  std::erase_if(id, [](char c) { return c == ' ' || c == '_'; });
+  return id;
+}
+
+// The value of `key` ("PVID=") in an entry of a devices file.
+std::string entry_field(const std::string& line, std::string_view key) {
+  std::istringstream fields{line};
+  for (std::string field; fields >> field;)
+    if (field.starts_with(key)) return field.substr(key.size());
+  return {};
+}
+
+// The id of the PV that udev has found on the device, without hyphens.
+std::string pv_id_on(const HostDevice& device) {
+  std::string id =
+      setting_in(whole("/run/udev/data/b" + first_line(device.directory / "dev")), "E:ID_FS_UUID");
+  std::erase(id, '-');
+  return id;
+}
+
+using NamesByNumber = std::map<dev_t, std::vector<std::string>>;
+
+// As LVM, enters no link to a directory and no other file system.
+void add_names(const std::filesystem::path& directory, NamesByNumber& names) {
+  struct stat own{};
+  if (::stat(directory.c_str(), &own) != 0) return;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry{directory, error};
+       !error && entry != std::filesystem::directory_iterator{}; entry.increment(error)) {
+    const std::string path = entry->path().string();
+    struct stat status{};
+    if (const dev_t number = number_at(path); number != 0)
+      names[number].push_back(path);
+    else if (::lstat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode) &&
+             status.st_dev == own.st_dev)
+      add_names(entry->path(), names);
+  }
+}
+
+// One name for each of the devices that the host's filters accept. LVM cannot combine a filter with
+// a list of devices: it uses a device if the filter accepts any of its names.
+std::vector<std::string> accepted_nodes(const std::vector<HostDevice>& devices,
+                                        const std::string& configuration) {
+  std::vector<std::string> filters{setting_in(configuration, "global_filter"),
+                                   setting_in(configuration, "filter")};
+  std::erase_if(filters, [](const std::string& filter) {
+    return filter.empty() || filter == kDefaultFilter;
+  });
+  const std::vector<std::string> directories = strings_in(setting_in(configuration, "scan"));
+  NamesByNumber names;
+  if (filters.empty() && std::ranges::count(directories, std::string{"/dev"}) != 0) {
+    for (const HostDevice& device : devices) names[device.number].push_back(device.node);
+  } else {
+    for (const std::string& directory : directories) add_names(directory, names);
+  }
+  std::vector<std::string> nodes;
+  for (const HostDevice& device : devices) {
+    std::vector<std::string>& own = names[device.number];
+    const auto accepts = [&own](const std::string& filter) { return filter_accepts(filter, own); };
+    if (!std::ranges::all_of(filters, accepts)) continue;
+    std::erase_if(
+        own, [](const std::string& name) { return !model::only_devices(std::span{&name, 1}); });
+    if (!own.empty())
+      nodes.push_back(std::ranges::count(own, device.node) != 0 ? device.node : own.front());
+  }
+  return nodes;
+}
+
 }  // namespace
 
-std::string filter_without(const std::vector<std::string>& paths, const std::string& filter) {
-  std::string result = "[";
-  for (const std::string& path : paths) {
-    std::string pattern;
-    // A dot matches any character: it is safer to hide a device too many.
-    for (const char c : path)
-      pattern += std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '/' || c == '-' ? c : '.';
-    result += fmt::format(R"("r|^{}$|",)", pattern);
+std::string setting_in(const std::string& configuration, std::string_view key) {
+  const std::string start = fmt::format("{}=", key);
+  std::istringstream lines{configuration};
+  for (std::string line; std::getline(lines >> std::ws, line);)
+    if (line.starts_with(start)) return line.substr(start.size());
+  return {};
+}
+
+bool filter_accepts(const std::string& filter, const std::vector<std::string>& names) {
+  const UniqueC<dm_pool, &dm_pool_destroy> pool{dm_pool_create("filter", 1024)};
+  if (!pool) return false;
+  // The first pattern that matches a name decides on that name.
+  std::vector<std::string> undecided = names;
+  for (const std::string& pattern : strings_in(filter)) {
+    // 'a' or 'r', and an expression between two separators.
+    if (pattern.size() < 3) return false;
+    const std::string expression = pattern.substr(2, pattern.size() - 3);
+    const char* const text = expression.c_str();
+    dm_regex* const regex = dm_regex_create(pool.get(), &text, 1);
+    if (regex == nullptr) return false;
+    const auto matched = std::erase_if(undecided, [regex](const std::string& name) {
+      return dm_regex_match(regex, name.c_str()) >= 0;
+    });
+    if (matched != 0 && pattern.front() == 'a') return true;
   }
-  // LVM uses a device if the filter accepts any of its names. The default filter accepts all names,
-  // so it must be left out. Then one rejected name is sufficient.
-  if (filter == kDefaultFilter) {
-    result.pop_back();
-    return result + "]";
+  return undecided.size() == names.size();
+}
+
+std::string devices_file_of(const std::string& text, const std::vector<HostDevice>& devices,
+                            bool search) {
+  std::set<std::string> ids;
+  std::multimap<std::string, std::string> nodes_by_pv;
+  for (const HostDevice& device : devices) {
+    for (const std::string& id : ids_of(device.directory.filename().string()))
+      ids.insert(comparable_id(id));
+    if (const std::string pv = pv_id_on(device); search && !pv.empty())
+      nodes_by_pv.emplace(pv, device.node);
   }
-  const std::size_t begin = filter.find('[');
-  const std::size_t end = filter.rfind(']');
-  if (begin != std::string::npos && end != std::string::npos && end > begin)
-    result += filter.substr(begin + 1, end - begin - 1);
-  else if (!filter.empty())
-    result += filter;
-  while (result.ends_with(',') || result.ends_with(' ')) result.pop_back();
-  return result + "]";
+  std::istringstream lines{text};
+  std::string kept;
+  for (std::string line; std::getline(lines, line);) {
+    const std::string type = entry_field(line, "IDTYPE=");
+    const std::string name = entry_field(line, "IDNAME=");
+    const std::string pv = entry_field(line, "PVID=");
+    if (type == "devname") {
+      const std::string node = nodes_by_pv.count(pv) == 1 ? nodes_by_pv.find(pv)->second : name;
+      if (std::ranges::count(devices, number_at(node), &HostDevice::number) == 0) continue;
+      const std::string part = entry_field(line, "PART=");
+      line = fmt::format("IDTYPE=devname IDNAME={0} DEVNAME={0} PVID={1}", node, pv);
+      if (!part.empty()) line += " PART=" + part;
+    } else if (std::ranges::count(kVirtualIds, std::string_view{type}) != 0 &&
+               !ids.contains(comparable_id(name))) {
+      continue;
+    }
+    kept += line + '\n';
+  }
+  return kept;
 }
 
 std::string devices_file_without(const std::string& text, const std::vector<std::string>& paths,
@@ -101,14 +218,7 @@ std::string devices_file_without(const std::string& text, const std::vector<std:
   return kept;
 }
 
-Status HiddenDevices::copy_configuration(const std::string& devices_file,
-                                         const std::vector<std::string>& devices) {
-  std::vector<std::string> paths;
-  std::vector<std::string> ids;
-  for (const std::string& device : devices) {
-    std::ranges::copy(paths_of(device), std::back_inserter(paths));
-    std::ranges::copy(ids_of(device), std::back_inserter(ids));
-  }
+Status HiddenDevices::copy_configuration(const std::string& devices_file, const std::string& text) {
   std::string name = kCopy;
   if (::mkdtemp(name.data()) == nullptr) return fail_errno(errno, name);
   directory_ = name;
@@ -122,36 +232,42 @@ Status HiddenDevices::copy_configuration(const std::string& devices_file,
   if (error) return fail(Code::kInternal, "{}: {}", name, error.message());
   const std::filesystem::path copy = directory_ / "devices" / devices_file;
   std::ofstream file{copy};
-  file << devices_file_without(whole(system / "devices" / devices_file), paths, ids);
+  file << text;
   file.close();
   if (!file) return fail(Code::kInternal, "cannot write {}", copy.string());
   environment_.push_back(fmt::format("LVM_SYSTEM_DIR={}", name));
-  // Without this setting, LVM would search all devices for an entry that is identified by name
-  // only.
-  settings_ = R"(devices{search_for_devnames="none"})";
   return {};
 }
 
-Result<HiddenDevices> HiddenDevices::make(const std::vector<std::string>& devices,
-                                          const RunLvm& run_lvm) {
-  const auto printed = run_lvm({"lvmconfig", "--type", "full", "devices/use_devicesfile",
-                                "devices/devicesfile", "devices/global_filter"});
-  if (!printed) return std::unexpected(printed.error());
+Result<HiddenDevices> HiddenDevices::all_but(const std::vector<HostDevice>& devices,
+                                             const std::vector<std::string>& unresponsive,
+                                             const std::string& configuration) {
   HiddenDevices hidden;
-  const std::string devices_file = without_quotes(value_of(*printed, "devicesfile"));
+  const std::string name = without_quotes(setting_in(configuration, "devicesfile"));
+  const std::filesystem::path file = std::filesystem::path{kSystemDirectory} / "devices" / name;
   std::error_code error;
-  if (value_of(*printed, "use_devicesfile") == "1" && !devices_file.empty() &&
-      std::filesystem::exists(std::filesystem::path{kSystemDirectory} / "devices" / devices_file,
-                              error)) {
-    if (auto copied = hidden.copy_configuration(devices_file, devices); !copied)
-      return std::unexpected(copied.error());
+  if (setting_in(configuration, "use_devicesfile") != "1" || name.empty() ||
+      !std::filesystem::exists(file, error)) {
+    auto settings = model::only_devices(accepted_nodes(devices, configuration));
+    if (!settings) return fail(Code::kInternal, "no filter can express the names of the devices");
+    hidden.settings_ = std::move(*settings);
     return hidden;
   }
   std::vector<std::string> paths;
-  for (const std::string& device : devices)
+  std::vector<std::string> ids;
+  for (const std::string& device : unresponsive) {
     std::ranges::copy(paths_of(device), std::back_inserter(paths));
-  hidden.settings_ = fmt::format("devices{{global_filter={}}}",
-                                 filter_without(paths, value_of(*printed, "global_filter")));
+    std::ranges::copy(ids_of(device), std::back_inserter(ids));
+  }
+  const bool search = without_quotes(setting_in(configuration, "search_for_devnames")) != "none";
+  const std::string text =
+      devices_file_without(devices_file_of(whole(file), devices, search), paths, ids);
+  if (auto copied = hidden.copy_configuration(name, text); !copied)
+    return std::unexpected(copied.error());
+  // LVM would search all devices for the PV of an entry that matches none.
+  hidden.settings_ = R"(devices{hints="none"}devices{search_for_devnames="none"})";
+  if (!setting_in(configuration, "device_ids_refresh").empty())
+    hidden.settings_ += "devices{device_ids_refresh=0}";
   return hidden;
 }
 

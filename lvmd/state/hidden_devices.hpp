@@ -1,26 +1,26 @@
-// Hides devices from one LVM command. All other settings of the host stay in force.
+// Hides all devices but the given ones from an LVM command, also those that appear while it runs.
+// What the host's filters or devices file reject stays rejected.
 #pragma once
 
 #include <filesystem>
-#include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lvmd/base/result.hpp"
+#include "lvmd/state/device_stack.hpp"
 
 namespace lvmd::state {
 
 // The destructor removes the temporary files.
 class HiddenDevices {
  public:
-  // Runs an LVM command with these arguments and returns its output.
-  using RunLvm = std::function<Result<std::string>(std::vector<std::string>)>;
-
-  // `devices` are names below /dev ("sdb", "dm-3"). Queries LVM's effective configuration, without
-  // reading a device. Errors are those of RunLvm, or Internal if the configuration cannot be
-  // copied.
-  [[nodiscard]] static Result<HiddenDevices> make(const std::vector<std::string>& devices,
-                                                  const RunLvm& run_lvm);
+  // `configuration`: the output of `lvmconfig --type full devices`. `unresponsive`: names below
+  // /dev
+  // ("sdb", "dm-3"). Reads no device. Internal if LVM's configuration cannot be copied.
+  [[nodiscard]] static Result<HiddenDevices> all_but(const std::vector<HostDevice>& devices,
+                                                     const std::vector<std::string>& unresponsive,
+                                                     const std::string& configuration);
   HiddenDevices(const HiddenDevices&) = delete;
   HiddenDevices& operator=(const HiddenDevices&) = delete;
   HiddenDevices(HiddenDevices&&) noexcept = default;
@@ -34,8 +34,7 @@ class HiddenDevices {
 
  private:
   HiddenDevices() = default;
-  [[nodiscard]] Status copy_configuration(const std::string& devices_file,
-                                          const std::vector<std::string>& devices);
+  [[nodiscard]] Status copy_configuration(const std::string& devices_file, const std::string& text);
 
   std::string settings_;
   std::vector<std::string> environment_;
@@ -43,10 +42,18 @@ class HiddenDevices {
   std::filesystem::path directory_;
 };
 
-// A global_filter that rejects `paths` before the patterns of `filter`. `filter` is the value in
-// lvmconfig's output (`["a|.*|"]`), or empty. Pure.
-[[nodiscard]] std::string filter_without(const std::vector<std::string>& paths,
-                                         const std::string& filter);
+// The value of `key` in lvmconfig's output; empty if there is none. Pure.
+[[nodiscard]] std::string setting_in(const std::string& configuration, std::string_view key);
+
+// True if LVM's `filter`, a value in lvmconfig's output, accepts a device with these names. An
+// invalid filter accepts nothing. Pure.
+[[nodiscard]] bool filter_accepts(const std::string& filter, const std::vector<std::string>& names);
+
+// The devices file `text` without the entries that could match a virtual device other than
+// `devices`. With `search`, an entry by name follows its PV to the one of `devices` on which udev
+// has found it.
+[[nodiscard]] std::string devices_file_of(const std::string& text,
+                                          const std::vector<HostDevice>& devices, bool search);
 
 // The devices file `text` without the entries of devices with one of the `paths`, or one of the
 // `ids` (IDNAME). Pure.

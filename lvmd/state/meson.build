@@ -4,6 +4,8 @@ state = static_library(
   'active_volumes.cpp',
   'assemble.cpp',
   'device_probe.cpp',
+  'device_stack.cpp',
+  'group_identity.cpp',
   'hidden_devices.cpp',
   'lv_attr.cpp',
   'pool_monitoring.cpp',

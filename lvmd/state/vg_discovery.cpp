@@ -5,15 +5,40 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <sstream>
 #include <utility>
 
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/base/run_program.hpp"
+#include "lvmd/model/device_filter.hpp"
+#include "lvmd/state/group_identity.hpp"
 #include "lvmd/state/hidden_devices.hpp"
 
 namespace lvmd::state {
+namespace {
+
+// `devices`: settings that restrict the devices and turn hints off.
+std::vector<std::string> as_query(std::vector<std::string> arguments, const std::string& devices) {
+  // Without LVM's lock: a worker of a killed lvmd may hold the lock until its command ends, and
+  // reads must not wait for it [P-RUN-10]. vgs changes nothing. During a commit it reads the state
+  // before or after the commit. Without hints: LVM with --nolocking writes the hints file also
+  // while another command has it locked. If that command is a vgcreate, the file then lacks the new
+  // VG, and no LVM command on this host finds the VG until another device appears.
+  // With backup=0, because otherwise vgs writes the copies of the metadata if the backup is out of
+  // date, which it must not do without the lock (P-RUN-24).
+  arguments.insert(
+      arguments.end(),
+      {"--config", "global{wait_for_locks=0}backup{backup=0}" + devices, "--nolocking"});
+  return arguments;
+}
+
+bool has_timed_out(const Result<ProgramOutput>& printed) {
+  return !printed && printed.error().code == Code::kDeadlineExceeded;
+}
+
+}  // namespace
 
 Result<ProgramOutput> VgDiscovery::run_lvm(std::vector<std::string> arguments,
                                            std::chrono::milliseconds limit,
@@ -22,36 +47,106 @@ Result<ProgramOutput> VgDiscovery::run_lvm(std::vector<std::string> arguments,
   return run_program(lvm_.front(), arguments, limit, std::move(environment));
 }
 
-Result<ProgramOutput> VgDiscovery::run_vgs(const std::vector<std::string>& unresponsive,
-                                           std::chrono::milliseconds limit) const {
-  // Without LVM's lock: a worker of a killed lvmd may hold the lock until its command ends, and
-  // reads must not wait for it [P-RUN-10]. vgs changes nothing. During a commit it reads the state
-  // before or after the commit. Without hints: LVM with --nolocking writes the hints file also
-  // while another command has it locked. If that command is a vgcreate, the file then lacks the new
-  // VG, and no LVM command on this host finds the VG until another device appears.
-  // With backup=0, because otherwise vgs writes the copies of the metadata if the backup is out of
-  // date, which it must not do without the lock (P-RUN-24).
-  std::string settings = R"(global{wait_for_locks=0}devices{hints="none"}backup{backup=0})";
-  std::vector<std::string> environment;
-  std::optional<HiddenDevices> hidden;
-  if (!unresponsive.empty()) {
-    auto made = HiddenDevices::make(unresponsive,
-                                    [&](std::vector<std::string> arguments) -> Result<std::string> {
-                                      auto printed = run_lvm(std::move(arguments), limit);
-                                      if (!printed) return std::unexpected(printed.error());
-                                      return std::move(printed->out);
-                                    });
-    if (!made) return std::unexpected(made.error());
-    hidden.emplace(std::move(*made));
-    settings += hidden->settings();
-    environment = hidden->environment();
+Result<std::vector<HostDevice>> VgDiscovery::find_host_devices(
+    const std::string& configuration, std::chrono::milliseconds limit) const {
+  DeviceStack stack{hidden_};
+  const bool with_volumes = setting_in(configuration, "scan_lvs") != "0";
+  // One round for each level of groups on LVs. Most hosts have no question.
+  for (;;) {
+    std::vector<HostDevice> devices = stack.host_devices(probe_.block_devices(), with_volumes);
+    const auto questions = stack.take_questions();
+    if (questions.empty()) return devices;
+    for (const auto& [group, nodes] : questions) {
+      const auto only = model::only_devices(nodes);
+      if (!only) continue;
+      auto printed = run_lvm(as_query(volume_query(), *only), limit);
+      if (!has_timed_out(printed) && (!printed || printed->out.empty())) {
+        // The metadata may be on other PVs of the group.
+        const auto hidden = HiddenDevices::all_but(devices, hidden_, configuration);
+        if (!hidden) return std::unexpected(hidden.error());
+        printed =
+            run_lvm(as_query(volume_query(), hidden->settings()), limit, hidden->environment());
+      }
+      if (has_timed_out(printed)) return std::unexpected(printed.error());
+      if (printed)
+        stack.add_volumes(printed->out);
+      else
+        log::warning(fmt::format("hiding the devices on LVs of the volume group with the UUID {}, "
+                                 "whose tags cannot be read: {}",
+                                 group, printed.error().message),
+                     {{log::kVg, volume_group_}});
+    }
   }
-  return run_lvm({"vgs", "--noheadings", "-o", "pv_name,pv_uuid,vg_systemid", "--config", settings,
-                  "--nolocking", volume_group_},
-                 limit, std::move(environment));
+}
+
+Result<ProgramOutput> VgDiscovery::run_vgs(std::vector<HostDevice>& devices,
+                                           std::chrono::milliseconds limit) const {
+  // The whole section, because lvmconfig fails for a key that its version does not have.
+  const auto configuration = run_lvm({"lvmconfig", "--type", "full", "devices"}, limit);
+  if (!configuration) return std::unexpected(configuration.error());
+  auto found = find_host_devices(configuration->out, limit);
+  if (!found) return std::unexpected(found.error());
+  devices = std::move(*found);
+  const auto hidden = HiddenDevices::all_but(devices, hidden_, configuration->out);
+  if (!hidden) return std::unexpected(hidden.error());
+  std::vector<std::string> arguments = as_query(
+      {"vgs", "--noheadings", "-o", "pv_name,pv_uuid,vg_uuid,vg_systemid"}, hidden->settings());
+  arguments.push_back(volume_group_);
+  auto named = run_lvm(arguments, limit, hidden->environment());
+  if (named || has_timed_out(named) || !remembered_) return named;
+  // LVM refuses a name that two groups have. A selection comes second, because it reads all groups
+  // and does not say why it skips one.
+  arguments.back() = "--select";
+  arguments.push_back(fmt::format(R"(vg_uuid="{}"&&vg_name="{}")", *remembered_, volume_group_));
+  auto selected = run_lvm(arguments, limit, hidden->environment());
+  if (has_timed_out(selected) || (selected && !selected->out.empty())) return selected;
+  return named;
+}
+
+Result<model::VgAccess> VgDiscovery::identify(const ProgramOutput& printed,
+                                              const std::vector<HostDevice>& devices) {
+  auto access = parse_access(printed, volume_group_);
+  if (!access) return access;
+  for (std::string& path : access->devices) {
+    const dev_t number = number_at(path);
+    // The reader reports a device that has disappeared.
+    if (number == 0) continue;
+    const auto device = std::ranges::find(devices, number, &HostDevice::number);
+    if (device == devices.end() || device->backing != backing_of(path))
+      return fail(Code::kDeadlineExceeded,
+                  "volume group {}: the device {} changed during the query: lvmd tries again",
+                  volume_group_, path);
+    // LVM may prefer a name that no filter can express, or that a copy of the PV can take.
+    if (path.contains("/lvm-pv-uuid-") || !model::only_devices(std::span{&path, 1}))
+      path = device->node;
+    if (!device->backing.empty()) access->backings[path] = device->backing;
+  }
+  std::ranges::sort(access->devices);
+  if (!remembered_) {
+    if (const auto written = remember_uuid(record_, access->uuid); !written) {
+      unrecorded_ = access->uuid;
+      log::warning(fmt::format("cannot record the UUID of volume group {} yet: {}", volume_group_,
+                               written.error().message),
+                   {{log::kVg, volume_group_}});
+    }
+    remembered_ = remembered_uuid(record_);
+  }
+  auto same = check_uuid(volume_group_, remembered_.value_or(access->uuid), access->uuid);
+  if (same) return access;
+  // The remembered group may be on a device that does not respond.
+  if (!hidden_.empty()) same.error().code = Code::kDeadlineExceeded;
+  return std::unexpected(same.error());
+}
+
+bool VgDiscovery::record_has_changed() const { return remembered_uuid(record_) != remembered_; }
+
+void VgDiscovery::retry_record() {
+  if (!unrecorded_.empty() && remember_uuid(record_, unrecorded_)) unrecorded_.clear();
 }
 
 Result<model::VgAccess> VgDiscovery::ask(std::chrono::milliseconds limit) {
+  remembered_ = remembered_uuid(record_);
+  unrecorded_.clear();
   // While the same devices hang, LVM's result is the same.
   if (failure_ && !hidden_.empty() && probe_.still_unresponsive() == hidden_)
     return std::unexpected(*failure_);
@@ -63,8 +158,9 @@ Result<model::VgAccess> VgDiscovery::ask(std::chrono::milliseconds limit) {
         fmt::format("hiding devices that do not respond: {}", fmt::join(*unresponsive, ", ")),
         {{log::kVg, volume_group_}});
   hidden_ = std::move(*unresponsive);
-  const auto printed = run_vgs(hidden_, limit);
-  if (printed) return parse_access(*printed, volume_group_);
+  std::vector<HostDevice> devices;
+  const auto printed = run_vgs(devices, limit);
+  if (printed) return identify(*printed, devices);
   Error error =
       make_error(Code::kUnavailable, "LVM finds no volume group {} that this host may use: {}",
                  volume_group_, printed.error().message);
@@ -94,7 +190,7 @@ Result<model::VgAccess> parse_access(const ProgramOutput& printed, std::string_v
     // Device names, ids and system IDs contain no blanks.
     std::string device;
     std::string pv_id;
-    fields >> device >> pv_id >> access.system_id;
+    fields >> device >> pv_id >> access.uuid >> access.system_id;
     // The device of a missing PV is "[unknown]".
     if (!device.starts_with('/')) continue;
     device_by_pv[pv_id] = device;

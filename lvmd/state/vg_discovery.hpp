@@ -1,13 +1,13 @@
 // Queries LVM for the devices of a volume group, in a separate process with a time limit.
 //
 // LVM selects the devices with lvm.conf, lvmlocal.conf, the devices file, filters and the system
-// ID. Its command reads the label of every selected device. So lvmd first finds the devices that do
-// not respond and hides them from the command: with rejections before the host's global_filter or,
-// if the host has a devices file, with a copy of LVM's configuration whose devices file does not
-// contain them. If a device hangs only after that, the command ends at the time limit.
+// ID. Its command reads the label of every selected device. So lvmd first finds the devices that
+// respond and lie on no managed volume, and hides all others from the command. If a device hangs
+// only after that, the command ends at the time limit.
 #pragma once
 
 #include <chrono>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +17,7 @@
 #include "lvmd/base/run_program.hpp"
 #include "lvmd/model/vg_access.hpp"
 #include "lvmd/state/device_probe.hpp"
+#include "lvmd/state/device_stack.hpp"
 
 namespace lvmd::state {
 
@@ -34,38 +35,57 @@ inline constexpr std::chrono::seconds kDiscoveryLimit{10};
 class VgDiscovery {
  public:
   // `lvm`: the program and its arguments before the command, such as {"/usr/sbin/lvm"}. Not empty.
-  VgDiscovery(std::string volume_group, std::vector<std::string> lvm,
+  // `record`: the file with the group's UUID.
+  VgDiscovery(std::string volume_group, std::vector<std::string> lvm, std::filesystem::path record,
               DeviceProbe probe = DeviceProbe{})
-      : volume_group_(std::move(volume_group)), lvm_(std::move(lvm)), probe_(std::move(probe)) {}
+      : volume_group_(std::move(volume_group)),
+        lvm_(std::move(lvm)),
+        record_(std::move(record)),
+        probe_(std::move(probe)) {}
 
-  // Returns the devices of the group. Does not take LVM's lock. Blocks for at most
-  // DeviceProbe::kPatience and `limit`. Errors:
-  //   Unavailable         LVM finds no such group, or does not allow this host to use it. The
-  //   message
-  //                       has LVM's reason.
+  // Returns the devices of the group, and records its UUID if none is recorded. Does not take LVM's
+  // lock. Blocks for at most DeviceProbe::kPatience, and `limit` for each LVM command. Errors:
+  //   Unavailable         LVM finds no such group, or does not allow this host to use it, with
+  //                       LVM's reason. Or the group has another UUID than the recorded one.
   //   FailedPrecondition  Two devices have the same PV id, as in parse_access().
   //   DeadlineExceeded    LVM finds no such group and devices do not respond, or LVM's command does
   //                       not end within `limit`. The caller should try again soon.
   [[nodiscard]] Result<model::VgAccess> ask(std::chrono::milliseconds limit = kDiscoveryLimit);
 
+  [[nodiscard]] const std::filesystem::path& record() const { return record_; }
+  // True if the record has changed since the last query, which should be repeated then.
+  [[nodiscard]] bool record_has_changed() const;
+  // Tries again to write a record that the last query could not write.
+  void retry_record();
+
  private:
-  [[nodiscard]] Result<ProgramOutput> run_vgs(const std::vector<std::string>& unresponsive,
+  // Also returns the devices that LVM was allowed to read, in `devices`.
+  [[nodiscard]] Result<ProgramOutput> run_vgs(std::vector<HostDevice>& devices,
                                               std::chrono::milliseconds limit) const;
+  [[nodiscard]] Result<std::vector<HostDevice>> find_host_devices(
+      const std::string& configuration, std::chrono::milliseconds limit) const;
+  [[nodiscard]] Result<model::VgAccess> identify(const ProgramOutput& printed,
+                                                 const std::vector<HostDevice>& devices);
   [[nodiscard]] Result<ProgramOutput> run_lvm(std::vector<std::string> arguments,
                                               std::chrono::milliseconds limit,
                                               std::vector<std::string> environment = {}) const;
 
   std::string volume_group_;
   std::vector<std::string> lvm_;
+  std::filesystem::path record_;
+  // The content of the record that the last query used.
+  std::optional<std::string> remembered_;
+  // The UUID that the last query has found, while it could not be recorded.
+  std::string unrecorded_;
   DeviceProbe probe_;
   // The devices that did not respond at the last call, and its error.
   std::vector<std::string> hidden_;
   std::optional<Error> failure_;
 };
 
-// Parses the output of `vgs --noheadings -o pv_name,pv_uuid,vg_systemid` for the group. Unavailable
-// if all PVs are missing. FailedPrecondition if a warning reports two devices with the same PV id:
-// LVM then reads one of them, but refuses changes. Pure.
+// Parses the output of `vgs --noheadings -o pv_name,pv_uuid,vg_uuid,vg_systemid` for the group.
+// Unavailable if all PVs are missing. FailedPrecondition if a warning reports two devices with the
+// same PV id: LVM then reads one of them, but refuses changes. Pure.
 [[nodiscard]] Result<model::VgAccess> parse_access(const ProgramOutput& printed,
                                                    std::string_view volume_group);
 

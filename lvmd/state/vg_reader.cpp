@@ -6,10 +6,13 @@
 #include <utility>
 
 #include "lvmd/base/log.hpp"
+#include "lvmd/model/device_filter.hpp"
 #include "lvmd/model/pool_health.hpp"
 #include "lvmd/report/report_reader.hpp"
 #include "lvmd/state/active_volumes.hpp"
 #include "lvmd/state/assemble.hpp"
+#include "lvmd/state/device_stack.hpp"
+#include "lvmd/state/group_identity.hpp"
 
 namespace lvmd::state {
 namespace {
@@ -38,9 +41,17 @@ VgReader::VgReader(std::string volume_group, std::string lvm_path, metadata::Cop
 model::VgState VgReader::read(const model::VgAccess& access,
                               const std::function<void()>& before_report) {
   const MonotonicTime observed_at = monotonic_now();
+  // kubelet takes the first free loop device, which may have been a PV.
+  model::VgAccess present = access;
+  for (const auto& [path, backing] : access.backings)
+    if (backing_of(path) != backing) std::erase(present.devices, path);
+  devices_replaced_ = present.devices != access.devices;
   model::VgState state{.name = volume_group_,
                        .observed_at = observed_at,
-                       .group = read_group(access, before_report)};
+                       .group = read_group(present, before_report)};
+  if (state.group && !access.uuid.empty())
+    if (const auto same = check_uuid(volume_group_, access.uuid, state.group->id); !same)
+      state.group = std::unexpected(same.error());
   if (state.group) state.group->copies = metadata_.copies();
   return state;
 }
@@ -61,7 +72,7 @@ Result<model::VolumeGroup> VgReader::read_group(const model::VgAccess& access,
   if (!metadata) {
     if (metadata.error().code != Code::kUnimplemented) return std::unexpected(metadata.error());
     if (before_report) before_report();
-    return read_report(metadata.error());
+    return read_report(access, metadata.error());
   }
   devices_incomplete_ = !(*metadata)->unknown_physical_volumes.empty();
   return read_natively(access, *metadata);
@@ -83,12 +94,13 @@ Result<model::VolumeGroup> VgReader::read_natively(const model::VgAccess& access
   }
 }
 
-Result<model::VolumeGroup> VgReader::read_report(const Error& why) {
+Result<model::VolumeGroup> VgReader::read_report(const model::VgAccess& access, const Error& why) {
   if (!std::exchange(report_logged_, true))
     log::notice(fmt::format("reading volume group {} from LVM's report, which is slower: {}",
                             volume_group_, why.message),
                 {{log::kVg, volume_group_}, {"LVMD_FALLBACK", "report"}});
-  const auto report = report::run_report(lvm_path_, volume_group_, kReportLimit);
+  const auto report = report::run_report(lvm_path_, volume_group_, kReportLimit,
+                                         model::only_devices(access.devices).value_or(""));
   if (!report) {
     report_failed_ = true;
     Error unread = report.error();

@@ -28,9 +28,9 @@ class VgReader {
   VgReader(std::string volume_group, std::string lvm_path,
            metadata::Copies copies = metadata::Copies::kTrust);
 
-  // Reads the group from the devices in `access`. If that fails, the state contains Unavailable
-  // with the reason. Fast as long as the metadata's headers do not change. Calls `before_report`
-  // before it runs LVM's report, for which it can block up to kReportLimit.
+  // Reads the group from the devices in `access`. If that fails or the UUID differs, the state
+  // contains Unavailable with the reason. Fast as long as the metadata's headers do not change.
+  // Calls `before_report` before it runs LVM's report, for which it can block up to kReportLimit.
   [[nodiscard]] model::VgState read(const model::VgAccess& access,
                                     const std::function<void()>& before_report = {});
 
@@ -46,6 +46,10 @@ class VgReader {
   // LVM's devices again.
   [[nodiscard]] bool devices_incomplete() const { return devices_incomplete_; }
 
+  // True if the last read skipped a device whose name belongs to another device by now. The caller
+  // must query LVM's devices again before it runs an LVM command.
+  [[nodiscard]] bool devices_replaced() const { return devices_replaced_; }
+
   // True if LVM's report failed at the last read. The group may be unchanged.
   [[nodiscard]] bool report_failed() const { return report_failed_; }
 
@@ -54,7 +58,8 @@ class VgReader {
                                                       const std::function<void()>& before_report);
   [[nodiscard]] Result<model::VolumeGroup> read_natively(const model::VgAccess& access,
                                                          metadata::MetadataPtr metadata);
-  [[nodiscard]] Result<model::VolumeGroup> read_report(const Error& why);
+  [[nodiscard]] Result<model::VolumeGroup> read_report(const model::VgAccess& access,
+                                                       const Error& why);
   // Adds the state of pools, RAID volumes and mirrors that the report does not contain.
   [[nodiscard]] Status add_kernel_state(model::VolumeGroup& group);
 
@@ -63,6 +68,7 @@ class VgReader {
   metadata::MetadataReader metadata_;
   devmapper::DeviceMapper device_mapper_;
   bool devices_incomplete_ = false;
+  bool devices_replaced_ = false;
   bool report_failed_ = false;
   bool report_logged_ = false;
 };

@@ -3,6 +3,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -16,6 +17,7 @@
 
 #include "lvmd/base/heap.hpp"
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/state_directory.hpp"
 #include "lvmd/config/config_file.hpp"
 #include "lvmd/supervisor/erase_free_space.hpp"
 #include "lvmd/supervisor/metrics_listener.hpp"
@@ -48,6 +50,24 @@ int check_config(const std::string& path) {
     return 1;
   }
   fmt::print("{}: ok\n", path);
+  return 0;
+}
+
+// The group's observer watches the record.
+int accept_volume_group(const std::string& name) {
+  if (name.empty() || name.contains('/')) {
+    fmt::print(stderr, "\"{}\" is not the name of a volume group\n", name);
+    return 1;
+  }
+  const std::string record = lvmd::uuid_record(lvmd::kStateDirectory, name).string();
+  if (::unlink(record.c_str()) == 0) {
+    fmt::print("lvmd remembers the next volume group {} that it finds\n", name);
+  } else if (errno == ENOENT) {
+    fmt::print("lvmd remembers no volume group {}: nothing to do\n", name);
+  } else {
+    fmt::print(stderr, "{}\n", lvmd::errno_error(errno, record).message);
+    return 1;
+  }
   return 0;
 }
 
@@ -169,6 +189,8 @@ int main(int argc, char** argv) {
         if (!done) fmt::print(stderr, "{}\n", done.error().message);
         return done ? 0 : 1;
       }
+      case Action::kAcceptVolumeGroup:
+        return accept_volume_group(options->volume_group);
       case Action::kHealth:
         return health(options->config_path);
       case Action::kReleaseStaging:

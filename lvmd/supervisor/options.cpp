@@ -58,6 +58,10 @@ Parsed parse_command_line(int argc, const char* const* argv) {
   health->add_option("--config", options.config_path, "the configuration file (for socket-name)")
       ->capture_default_str();
 
+  CLI::App* const accept = app.add_subcommand(
+      "accept-volume-group", "use a volume group that has replaced another one of the same name");
+  accept->add_option("VG", options.volume_group, "the name of the volume group")->required();
+
   CLI::App* const csi = app.add_subcommand("csi", "commands for the CSI driver of this node");
   CLI::App* const release = csi->add_subcommand(
       "release-staging",
@@ -94,6 +98,8 @@ Parsed parse_command_line(int argc, const char* const* argv) {
     options.config_path = file;
   } else if (erase->parsed()) {
     options.action = Action::kEraseFreeSpace;
+  } else if (accept->parsed()) {
+    options.action = Action::kAcceptVolumeGroup;
   } else if (health->parsed()) {
     options.action = Action::kHealth;
   } else if (release->parsed()) {

@@ -9,7 +9,14 @@
 
 namespace lvmd::supervisor {
 
-enum class Action { kServe, kCheckConfig, kHealth, kReleaseStaging, kEraseFreeSpace };
+enum class Action {
+  kServe,
+  kCheckConfig,
+  kHealth,
+  kReleaseStaging,
+  kEraseFreeSpace,
+  kAcceptVolumeGroup
+};
 
 struct Options {
   Action action = Action::kServe;

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/state_directory.hpp"
 #include "lvmd/base/this_process.hpp"
 #include "lvmd/config/reload.hpp"
 #include "lvmd/ipc/convert.hpp"

@@ -11,7 +11,6 @@
 namespace lvmd::supervisor {
 
 inline constexpr const char* kRuntimeDirectory = "/run/lvmd";
-inline constexpr const char* kStateDirectory = "/var/lib/lvmd";
 
 struct Start {
   config::Config config;

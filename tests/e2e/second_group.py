@@ -22,7 +22,8 @@ class SecondGroup:
 
     def make(self) -> None:
         self._device = self._shell(f"truncate -s 256M {_IMAGE} && losetup -f --show {_IMAGE}")
-        self._shell(f"udevadm settle && vgcreate -q {NAME} {self._device}")
+        self._shell(f"udevadm settle && vgcreate -q {NAME} {self._device} && "
+                    f"lvmd accept-volume-group {NAME}")
 
     def set_classes(self, thick: str = VOLUME_GROUP, **volume_groups: str) -> None:
         """Adds thick classes with these names to those of the stage, each with its volume group.

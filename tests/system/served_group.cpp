@@ -21,6 +21,8 @@ constexpr const char* kConfigBefore = "/run/before-served-group.yaml";
 ServedGroup::ServedGroup(std::string name, int count, const std::string& classes,
                          const std::string& prepare, LoopGroup::Sizes sizes)
     : group_(std::move(name), count, sizes), client_(kSocket), service_("vg/" + group_.name()) {
+  // An earlier case may have had a group of this name.
+  must("lvmd accept-volume-group " + group_.name());
   if (!prepare.empty()) must(prepare);
   must(fmt::format("cp {} {}", kConfig, kConfigBefore));
   std::ofstream{"/run/served-classes"} << classes;

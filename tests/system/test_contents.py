@@ -6,14 +6,16 @@ from __future__ import annotations
 import hashlib
 import json
 import shlex
+import struct
 import unittest
+import zlib
 from typing import Any
 
 import pytest
 
 from .calls.grpc_call import SOCKET, Answer, answer, call
 from .node import machine
-from .transfer_node import MIB, MOUNTS, TransferNode, local, new_id
+from .transfer_node import CONFIG, GROUP, MIB, MOUNTS, TransferNode, local, new_id
 
 _KUBELET = "/var/lib/kubelet"
 _CSI = f"{_KUBELET}/plugins/kubernetes.io/csi"
@@ -29,12 +31,22 @@ def _capability(**access: Any) -> dict[str, Any]:
     return {"access_mode": {"mode": "SINGLE_NODE_WRITER"}, **access}
 
 
+def _end_of_gpt(sectors: int) -> bytes:
+    """The last 33 sectors of a disk with an empty GPT: the copies of the entries and the header."""
+    entries = bytes(128 * 128)
+    header = bytearray(struct.pack("<8s4I4Q16sQ3I", b"EFI PART", 0x10000, 92, 0, 0, sectors - 1, 1, 34,
+                                   sectors - 34, b"disk", sectors - 33, 128, 128, zlib.crc32(entries)))
+    struct.pack_into("<I", header, 16, zlib.crc32(header))
+    return entries + header.ljust(512, b"\0")
+
+
 class Contents(unittest.TestCase):
     node: TransferNode
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.node = TransferNode(cls.enterClassContext(machine()), csi=True)
+        cls.node = TransferNode(cls.enterClassContext(machine()),
+                                GROUP + "systemctl start lvmd-csi.socket", CONFIG + "csi: {}\n")
 
     def check(self, answered: Any, code: str = "OK", *parts: str) -> None:
         self.assertEqual(answered.code, code, answered)
@@ -155,7 +167,9 @@ class Contents(unittest.TestCase):
     def expand_over_a_signature(self, kind: str, size: int, staged_before: bool) -> None:
         node, name = self.node, new_id()
         node.make("old", 2 * size, "other")
-        node.shell("echo label: gpt | sfdisk -q --no-reread --no-tell-kernel /dev/vg_b/old")
+        sectors = 2 * size * MIB // 512
+        node.write("/run/case/gpt", _end_of_gpt(sectors))
+        node.shell(f"dd if=/run/case/gpt of=/dev/vg_b/old seek={sectors - 33} conv=fsync")
         node.must("RemoveLV", name="old", device_class="other")
         node.make(name, size, "other")
         if staged_before:

@@ -197,6 +197,8 @@ TEST_CASE(
   const std::string here = journal_cursor();
   must("vgremove -q -y vg_damage && vgcreate -q --setautoactivation n -s 1m vg_damage " +
        served.group().device(0));
+  CHECK(served.says("lvmd accept-volume-group vg_damage", kNoticed));
+  must("lvmd accept-volume-group vg_damage");
   CHECK(eventually([&] { return served.client().list("damaged").response.volumes().empty(); },
                    kSeen));
   CHECK(served.becomes(Health::kServing, kSeen));

@@ -170,7 +170,7 @@ TEST_CASE("a group that appears later heals its class and its health [P-STATE-3]
   CHECK(health.output.find("vg/vg_absent: NOT_SERVING") != std::string::npos);
   CHECK(health.output.find("vg/vg_thick: SERVING") != std::string::npos);
 
-  must("vgcreate -q vg_absent /dev/disk/by-id/virtio-data2");
+  must("lvmd accept-volume-group vg_absent && vgcreate -q vg_absent /dev/disk/by-id/virtio-data2");
   CHECK(eventually([&] { return scratch.client.free_bytes("absent").ok(); },
                    std::chrono::seconds{3}));
   CHECK(scratch.client.create(create_request("absent", scratch.name("absent"), 8 * kMiB)).ok());
@@ -204,6 +204,7 @@ TEST_CASE("a group appears although udevd loses the write that makes it [P-STATE
     return eventually([&] { return free_bytes().ok(); }, std::chrono::seconds{3});
   };
   REQUIRE(free_bytes().code == Code::kUnavailable);
+  must("lvmd accept-volume-group vg_absent");
   {
     const UdevStopped stopped;
     // The event that udevd handles while the group is written.
@@ -214,6 +215,8 @@ TEST_CASE("a group appears although udevd loses the write that makes it [P-STATE
     CHECK(eventually([&] { return free_bytes().code == Code::kUnavailable; }));
     // On a former device of the group.
     must("vgcreate -q vg_absent " + disk);
+    CHECK(eventually([&] { return free_bytes().says("lvmd accept-volume-group vg_absent"); }));
+    must("lvmd accept-volume-group vg_absent");
     CHECK(appears());
   }
   must("vgremove -q vg_absent && pvremove -q " + disk);

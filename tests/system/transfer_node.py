@@ -25,7 +25,7 @@ LOCAL_ROOT = "/var/lib/lvmd/repositories"
 MOUNTS = "/run/lvmd/mounts"
 _SERVICE = "lvmd.v1.TransferService"
 _SLOW_SECONDS = 900
-_GROUP = f"""
+GROUP = f"""
 set -e
 vgcreate -q vg_a /dev/disk/by-id/virtio-data0
 lvcreate -q -y --type thin-pool -L 6G -n pool vg_a
@@ -34,7 +34,7 @@ mkfs.ext4 -q /dev/disk/by-id/virtio-data4
 mkdir -p {LOCAL_ROOT} /etc/topolvm /run/case
 mount /dev/disk/by-id/virtio-data4 {LOCAL_ROOT}
 """
-_CONFIG = f"""\
+CONFIG = f"""\
 device-classes:
   - {{name: other, volume-group: vg_b, default: true, spare-gb: 0}}
   - name: thin
@@ -77,11 +77,8 @@ def remote(store: S3Store | RestStore, name: str, port: int = 0) -> Target:
 
 
 class TransferNode(Node):
-    def __init__(self, machine: Machine, csi: bool = False) -> None:
-        if csi:
-            super().__init__(machine, _GROUP + "systemctl start lvmd-csi.socket", _CONFIG + "csi: {}\n")
-        else:
-            super().__init__(machine, _GROUP, _CONFIG)
+    def __init__(self, machine: Machine, group: str = GROUP, config: str = CONFIG) -> None:
+        super().__init__(machine, group, config)
         self.machine = machine
         self.trees = Trees(self)
 

@@ -30,6 +30,7 @@ clean_up() {
   if $here; then
     [ -z "$lvmd_pid" ] || { kill "$lvmd_pid" 2>/dev/null; wait "$lvmd_pid" || true; }
     vgremove -ff -y $volume_group >/dev/null 2>&1 || true
+    rm -f /var/lib/lvmd/volume-groups/$volume_group
     [ -z "$loop" ] || { pvremove -ff -y "$loop" >/dev/null 2>&1; losetup -d "$loop"; } || true
   fi
   rm -rf "$work"

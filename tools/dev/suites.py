@@ -133,10 +133,14 @@ SUITES = (
 
 _LONG_TRANSFERS = ("tests/system/long_transfer*.py", "tests/system/long_stores.py")
 _LONG_RECOVERY = ("tests/system/long_recovery.py",)
+_LONG_HOSTILE = ("tests/system/long_hostile.py",)
 
 LONG = Suite("long", (
     Part("long-node", ("tools/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
-         needs=_STORES, without=(*_LONG_TRANSFERS, *_LONG_RECOVERY)),
+         needs=_STORES, without=(*_LONG_TRANSFERS, *_LONG_RECOVERY, *_LONG_HOSTILE)),
+    Part("long-hostile", _LONG_HOSTILE, 60, _VM),
+    Part("long-hostile-cluster", ("tests/cluster/long_hostile.py",), 20, _E2E, needs=_CLUSTER,
+         node=True),
     Part("long-recovery", _LONG_RECOVERY, 90, _VM),
     Part("long-transfers", _LONG_TRANSFERS, 240, _VM, needs=_STORES),
     Part("long-torture", ("tests/torture/long_*.py",), 90, _VM),

@@ -11,5 +11,6 @@ ldconfig
 systemd-sysusers
 systemd-tmpfiles --create
 systemctl daemon-reload
+udevadm control --reload
 """
 INSTALL_SECONDS = 300.0

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "lvmd/metadata/reading.hpp"
+#include "lvmd/state/device_stack.hpp"
 
 namespace lvmd::volumes::observer {
 namespace {
@@ -18,6 +19,9 @@ constexpr int kNotThere = 1;
 constexpr auto kPause = 2ms;
 
 [[noreturn]] void search_and_exit(const std::string& path, const std::string& volume_group) {
+  using Owner = state::DeviceStack::Owner;
+  const Owner owner = state::DeviceStack{}.owner_of(state::directory_of(state::number_at(path)));
+  if (owner != Owner::kHost) ::_exit(owner == Owner::kTenant ? kNotThere : 0);
   const std::array paths{path};
   const metadata::Reading reading =
       metadata::read_texts(metadata::scan_devices(paths), volume_group);

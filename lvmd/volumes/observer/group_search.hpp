@@ -16,7 +16,7 @@ class GroupSearch {
   explicit GroupSearch(std::string volume_group) : volume_group_(std::move(volume_group)) {}
 
   // True if the device has metadata of the group, or cannot be read within kLimit. Blocks for at
-  // most kLimit.
+  // most kLimit. Reads only devices of the host: false for a tenant's, true if LVM's tags decide.
   static constexpr std::chrono::milliseconds kLimit{500};
   [[nodiscard]] bool may_be_on(const std::string& path);
 

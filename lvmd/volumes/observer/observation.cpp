@@ -106,6 +106,7 @@ std::optional<model::VgState> Observation::read(Clock::time_point now,
   }
   if (access_.devices.empty()) return std::nullopt;
   model::VgState state = reader_.read(access_, before_report);
+  if (reader_.devices_replaced()) request_discovery(now);
   if (!state.group && reader_.report_failed() && last_ && last_->has_value()) {
     if (!std::exchange(stale_, true))
       log::warning(

@@ -7,11 +7,14 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "internal/worker.pb.h"
 #include "lvmd/base/heap.hpp"
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/state_directory.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/metadata/device_file.hpp"
 #include "lvmd/state/pool_monitoring.hpp"
@@ -87,7 +90,7 @@ ObserverLoop::ObserverLoop(const internal::ObserverSetup& setup, ipc::Channel co
       uevents_(std::move(uevents)),
       pv_watch_(std::move(pv_watch)),
       lvm_(state::lvm_program(setup)),
-      discovery_(setup.volume_group(), lvm_),
+      discovery_(setup.volume_group(), lvm_, uuid_record(kStateDirectory, setup.volume_group())),
       observation_(setup.volume_group(), setup.lvm_path()),
       search_(setup.volume_group()),
       last_check_(Clock::now()) {}
@@ -151,6 +154,8 @@ void ObserverLoop::on_pv_written() {
   for (const std::string& device : observation_.devices())
     if (!changed || changed->paths.contains(device) || changed->gone.contains(device))
       observation_.mark_written(Clock::now());
+  if (changed && changed->gone.contains(discovery_.record().string()))
+    observation_.request_discovery(Clock::now());
   if (!observation_.is_absent()) return;
   if (!changed) return observation_.request_discovery(Clock::now());
   for (const std::string& device : changed->gone) candidates_.erase(device);
@@ -215,6 +220,7 @@ void ObserverLoop::work() {
   if (now - last_check_ >= kCheckInterval) {
     last_check_ = now;
     probe();
+    discovery_.retry_record();
     const PoolQuery pools = [this](std::string_view vg_id, std::string_view lv_id) {
       return device_mapper_.thin_pool(vg_id, lv_id);
     };
@@ -323,7 +329,11 @@ void ObserverLoop::watch_candidates(std::span<const devmapper::BlockEvent> event
 void ObserverLoop::watch_devices() {
   std::vector<std::string> paths = observation_.devices();
   paths.insert(paths.end(), candidates_.begin(), candidates_.end());
+  // `lvmd accept-volume-group` removes the record, perhaps before the watch begins.
+  if (std::error_code ignored; std::filesystem::exists(discovery_.record(), ignored))
+    paths.push_back(discovery_.record().string());
   const auto watched = pv_watch_.watch(paths);
+  if (discovery_.record_has_changed()) observation_.request_discovery(Clock::now());
   // A candidate may be gone already.
   const bool is_gone =
       !watched && observation_.is_absent() && watched.error().code == Code::kNotFound;

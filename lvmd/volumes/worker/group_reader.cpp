@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "lvmd/base/state_directory.hpp"
 #include "lvmd/model/available.hpp"
 #include "lvmd/volumes/worker/announcement.hpp"
 
@@ -20,7 +21,7 @@ GroupReader::GroupReader(std::string volume_group, std::vector<std::string> lvm,
                          std::string lvm_path, WorkerEventSink& events)
     : volume_group_(std::move(volume_group)),
       events_(events),
-      discovery_(volume_group_, std::move(lvm)),
+      discovery_(volume_group_, std::move(lvm), uuid_record(kStateDirectory, volume_group_)),
       reader_(volume_group_, std::move(lvm_path)),
       access_(fail(Code::kUnavailable, "volume group {} has not been queried yet", volume_group_)) {
 }
@@ -48,7 +49,8 @@ model::VgState GroupReader::read() {
             .group = std::unexpected(access_.error())};
   model::VgState state = reader_.read(*access_);
   // LVM may use a PV again that was missing at the last query.
-  if (!state.group || reader_.devices_incomplete() || !model::check_complete(*state.group)) {
+  if (!state.group || reader_.devices_incomplete() || reader_.devices_replaced() ||
+      !model::check_complete(*state.group)) {
     const auto before = access_;
     if (refresh_access() && access_ != before) state = reader_.read(*access_);
   }

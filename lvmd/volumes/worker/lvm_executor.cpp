@@ -43,6 +43,8 @@ lvm::LvmCommand LvmExecutor::restricted(lvm::LvmCommand command) const {
 }
 
 Status LvmExecutor::run(const lvm::LvmCommand& command, const std::function<void()>& before_retry) {
+  // LVM would read all devices, also those of tenants.
+  if (!group_.access()) return std::unexpected(group_.access().error());
   const auto begin = std::chrono::steady_clock::now();
   scans_.postpone();
   const unsigned waits_ended = lvm::udev_waits_ended();
@@ -83,6 +85,7 @@ Status LvmExecutor::run(const lvm::LvmCommand& command, const std::function<void
 }
 
 bool LvmExecutor::accepts(const lvm::LvmCommand& command) {
+  if (!group_.access()) return false;
   const auto outcome = lvm_.run(restricted(command));
   return outcome && outcome->succeeded();
 }

@@ -31,7 +31,7 @@ class LvmExecutor {
 
   // Internal, with LVM's messages, if the command failed. Aborted, with the holder, if another
   // program held the group's lock for too long. Unavailable if LVM cannot write the copies of its
-  // metadata. `before_retry`: as for run_with_retry().
+  // metadata, or if the group's devices are not known. `before_retry`: as for run_with_retry().
   [[nodiscard]] Status run(const lvm::LvmCommand& command,
                            const std::function<void()>& before_retry = {});
   // True if LVM accepts the command, which must have --test.

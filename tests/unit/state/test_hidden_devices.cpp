@@ -4,12 +4,24 @@
 
 using namespace lvmd::state;
 
-TEST_CASE("rejected devices come before the host's filter [P-STATE-7]", "[state]") {
-  CHECK(filter_without({"/dev/sdb", "/dev/mapper/a.b"}, R"(["a|/dev/sd.*|", "r|.*|"])") ==
-        R"(["r|^/dev/sdb$|","r|^/dev/mapper/a.b$|","a|/dev/sd.*|", "r|.*|"])");
-  CHECK(filter_without({"/dev/sdb"}, "") == R"(["r|^/dev/sdb$|"])");
-  // LVM uses a device if one name is accepted, and the default filter accepts every name.
-  CHECK(filter_without({"/dev/sdb"}, R"(["a|.*|"])") == R"(["r|^/dev/sdb$|"])");
+TEST_CASE("the host's filter decides as in LVM [P-STATE-7]", "[state]") {
+  const std::vector<std::string> names{"/dev/sdb", "/dev/disk/by-id/a.b"};
+  CHECK(filter_accepts("[]", names));
+  CHECK(filter_accepts(R"(["r|loop|"])", names));
+  CHECK_FALSE(filter_accepts(R"("r/sdb$/")", names));
+  CHECK(filter_accepts(R"(["r|sdb|","a|.*|"])", names));
+  CHECK(filter_accepts(R"(["a|by-id/a\\.b|","r|.*|"])", names));
+  CHECK_FALSE(filter_accepts(R"(["r|.*|","a|sdb|"])", names));
+  CHECK(setting_in("devices {\n\tglobal_filter=1\n\tfilter=2\n}\n", "filter") == "2");
+}
+
+TEST_CASE("no entry of a devices file can match an unknown virtual device [P-STATE-10]",
+          "[state]") {
+  const std::string disk = "IDTYPE=sys_wwid IDNAME=naa.5000 DEVNAME=/dev/sda PVID=a\n";
+  const std::string others =
+      "IDTYPE=devname IDNAME=/dev/loop0 DEVNAME=/dev/loop0 PVID=b\n"
+      "IDTYPE=loop_file IDNAME=/dev/dm-3 DEVNAME=/dev/loop1 PVID=c\n";
+  CHECK(devices_file_of(disk + others, {}, true) == disk);
 }
 
 TEST_CASE("only the entries of hidden devices are removed from a devices file [P-STATE-7]",

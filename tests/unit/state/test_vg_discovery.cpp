@@ -19,8 +19,10 @@ class AskedLvm {
     std::filesystem::permissions(path(), std::filesystem::perms::owner_all);
   }
   [[nodiscard]] Result<model::VgAccess> ask(std::chrono::milliseconds limit) const {
-    return VgDiscovery{"vg0", {path()}, DeviceProbe{no_devices()}}.ask(limit);
+    return VgDiscovery{"vg0", {path()}, record(), DeviceProbe{no_devices()}}.ask(limit);
   }
+
+  [[nodiscard]] std::string record() const { return folder_.file("groups/vg0"); }
 
  private:
   [[nodiscard]] std::string path() const { return folder_.file("lvm"); }
@@ -34,18 +36,18 @@ class AskedLvm {
 }  // namespace
 
 TEST_CASE("one query returns devices and system id", "[state]") {
-  const auto access =
-      parse_access({.out = "  /dev/vdc   id-c node-1.example \n  /dev/vdb   id-b node-1.example \n"
-                           "  [unknown]  id-a node-1.example \n",
-                    .errors = "  WARNING: something"},
-                   "vg0");
+  const auto access = parse_access(
+      {.out = "  /dev/vdc   id-c vg-id node-1.example \n  /dev/vdb   id-b vg-id node-1.example \n"
+              "  [unknown]  id-a vg-id node-1.example \n",
+       .errors = "  WARNING: something"},
+      "vg0");
   REQUIRE(access);
   CHECK(access->devices == std::vector<std::string>{"/dev/vdb", "/dev/vdc"});
   CHECK(access->system_id == "node-1.example");
 }
 
 TEST_CASE("a group without a system id has none", "[state]") {
-  const auto access = parse_access({.out = "  /dev/vdb   id-b         \n", .errors = {}}, "vg0");
+  const auto access = parse_access({.out = "  /dev/vdb   id-b vg-id   \n", .errors = {}}, "vg0");
   REQUIRE(access);
   CHECK(access->devices == std::vector<std::string>{"/dev/vdb"});
   CHECK(access->system_id.empty());
@@ -73,12 +75,28 @@ TEST_CASE("a group with two devices of the same PV id is refused [P-STATE-1]", "
 }
 
 TEST_CASE("the query is for one group, without a lock [P-RUN-10]", "[state]") {
-  const auto access = AskedLvm{"echo \"  /dev/$(echo $* | tr ' ' ,)\""}.ask(10s);
+  const auto access = AskedLvm{"echo \"  /dev/$(echo \"$*\" | tr ' ' ,)\""}.ask(10s);
   REQUIRE(access);
-  CHECK(access->devices.front() ==
-        "/dev/"
-        "vgs,--noheadings,-o,pv_name,pv_uuid,vg_systemid,--config,global{wait_for_locks=0}"
-        "devices{hints=\"none\"}backup{backup=0},--nolocking,vg0");
+  CHECK_THAT(access->devices.front(), Catch::StartsWith("/dev/vgs,"));
+  CHECK_THAT(access->devices.front(), Catch::Contains(R"(devices{hints="none"})"));
+  CHECK_THAT(access->devices.front(),
+             Catch::EndsWith(R"(devices{filter=["r|.*|"]},--nolocking,vg0)"));
+}
+
+TEST_CASE("a group with another UUID is refused while the record exists [P-STATE-11]", "[state]") {
+  const AskedLvm asked{"echo /dev/none pv vg-$$"};
+  REQUIRE(asked.ask(10s));
+  const auto other = asked.ask(10s);
+  REQUIRE_FALSE(other);
+  CHECK_THAT(other.error().message, Catch::Contains("lvmd accept-volume-group vg0"));
+  std::filesystem::remove(asked.record());
+  CHECK(asked.ask(10s));
+}
+
+TEST_CASE("a group is found although its UUID cannot be recorded [P-STATE-11]", "[state]") {
+  const AskedLvm asked{"echo /dev/none pv vg-id"};
+  std::filesystem::create_symlink("/proc", std::filesystem::path{asked.record()}.parent_path());
+  CHECK(asked.ask(10s));
 }
 
 TEST_CASE("a group that LVM rejects is unavailable with LVM's reason [P-STATE-1]", "[state]") {
