@@ -16,8 +16,7 @@ namespace lvmd::state {
 class HiddenDevices {
  public:
   // `configuration`: the output of `lvmconfig --type full devices`. `unresponsive`: names below
-  // /dev
-  // ("sdb", "dm-3"). Reads no device. Internal if LVM's configuration cannot be copied.
+  // /dev ("sdb", "dm-3"). Reads no device. Internal if LVM's configuration cannot be copied.
   [[nodiscard]] static Result<HiddenDevices> all_but(const std::vector<HostDevice>& devices,
                                                      const std::vector<std::string>& unresponsive,
                                                      const std::string& configuration);

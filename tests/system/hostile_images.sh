@@ -56,10 +56,11 @@ image_gpt_beyond_end() { size 1G; image_gpt; size 4M; }
 
 image_btrfs() { size 16M; mkfs.btrfs -q --mixed -L BOOT "$image"; }
 image_btrfs_half() {
-  truncate -s 32M "$image.second"
-  size 32M
+  truncate -s 128M "$image.second"
+  size 128M
   mkfs.btrfs -q --mixed -d raid1 -m raid1 "$image" "$image.second"
   rm "$image.second"
+  size 16M
 }
 image_btrfs_damaged() { image_btrfs; head -c 15M /dev/zero | put 1M; }
 

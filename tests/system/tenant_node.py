@@ -42,10 +42,12 @@ device-classes:
 csi: {node-name: node}
 transfers: {cpu-percent: 200, max-running: 4}
 """
-# Without the volumes themselves, kubelet's mounts, and what differs between boots.
+# Without the volumes themselves, kubelet's mounts, and what differs between boots: udev has not seen
+# the exchange of the disks vdh and vdi before.
 _HOST = r"""
 udevadm settle
-find /dev/disk /dev/md -type l ! -path '*/by-diskseq/*' ! -name 'dm-*' -printf '%p %l\n' 2>/dev/null
+find /dev/disk /dev/md -type l ! -path '*/by-diskseq/*' ! -name 'dm-*' ! -lname '*/vd[hi]' \
+  -printf '%p %l\n' 2>/dev/null
 cat /sys/block/dm-*/dm/name | grep -Ev -- '-[0-9a-f]{12}$|-pool'
 ls /sys/class/block | grep -Ev '^(dm-|loop)[0-9]+$'
 findmnt -rno SOURCE,TARGET -t ext4,xfs,btrfs | grep -v ' /var/lib/kubelet'

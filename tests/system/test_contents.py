@@ -249,7 +249,7 @@ class Contents(unittest.TestCase):
                    "FAILED_PRECONDITION", "hides it")
 
     def test_a_member_of_the_group_cannot_use_the_volumes_of_the_host(self) -> None:
-        """[P-SOCK-9, P-MOUNT-2]"""
+        """[P-SOCK-9, P-CODE-15, P-MOUNT-2]"""
         node, root = self.node, {"name": "root", "device_class": "thin"}
         own = {"name": "own", "device_class": "thin"}
         transfer = {**root, "id": "theft", **_REPOSITORY.words()}
