@@ -117,10 +117,9 @@ server::UnaryReactor* NodeService::read_usage(
     MountCall::Fill fill, mounts::MountResult (*as_result)(mounts::MountResult)) {
   if (auto begun = host_.begin_call(); !begun) return server::answer(context, record, begun);
   auto* const pending = new MountCall{record, std::move(fill), host_.calls()};
-  mounters_.submit(std::move(job),
-                   [answer = pending->completion(), as_result](const mounts::MountResult& result) {
-                     answer(as_result(result));
-                   });
+  mounts::submit_and_record(backend_, mounters_, std::move(job),
+                            [answer = pending->completion(), as_result](
+                                const mounts::MountResult& result) { answer(as_result(result)); });
   return pending;
 }
 

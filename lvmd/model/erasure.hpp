@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "lvmd/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 
@@ -27,6 +28,10 @@ enum class ErasureKind : char { kZero = '0', kDiscard = 'd', kFreeSpace = 'f' };
 
 // Absent unless `lv` is under erasure.
 [[nodiscard]] std::optional<ErasureKind> erasure_of(const LogicalVolume& lv);
+
+// FailedPrecondition if a thick class of the group does not have `erase: zero`.
+[[nodiscard]] Status check_zeroes_removals(const ClassCatalog& catalog,
+                                           std::string_view volume_group);
 
 // The size of all LVs under erasure, thick and thin.
 [[nodiscard]] Bytes size_under_erasure(const VolumeGroup& group);

@@ -22,8 +22,9 @@ namespace {
 
 using Probe = UniqueC<std::remove_pointer_t<blkid_probe>, &blkid_free_probe>;
 
-// A device has a few signatures. If they reappear, another program writes to the device.
-constexpr int kMaxSignatures = 128;
+// ZFS has 512 signatures, other formats a few. If there are more, another program writes to the
+// device.
+constexpr int kMaxSignatures = 1024;
 
 // libblkid's return values.
 constexpr int kFound = 0;

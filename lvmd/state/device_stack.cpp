@@ -22,7 +22,6 @@
 #include "lvmd/model/device_filter.hpp"
 #include "lvmd/model/mapped_name.hpp"
 #include "lvmd/model/membership.hpp"
-#include "lvmd/model/ownership.hpp"
 
 namespace lvmd::state {
 namespace {
@@ -216,7 +215,11 @@ void DeviceStack::add_volumes(const std::string& printed) {
     auto& [group, id, name, role, origin, tags] = row;
     std::erase(group, '-');
     std::erase(id, '-');
-    if (model::is_object_uid(name) || tags.contains(model::kPrivateTagPrefix))
+    model::LogicalVolume lv;
+    lv.name = name;
+    std::istringstream list{tags};
+    for (std::string tag; std::getline(list, tag, ',');) lv.tags.push_back(tag);
+    if (model::is_managed(lv))
       managed.insert(group + name);
     else if (role.starts_with("public"))
       origin_by_uuid[model::mapped_uuid(group, id)] = group + origin;

@@ -18,6 +18,7 @@
 #include "lvmd/base/state_directory.hpp"
 #include "lvmd/base/unique_fd.hpp"
 #include "lvmd/config/config_file.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/supervisor/supervisor.hpp"
 
 namespace lvmd::supervisor {
@@ -29,14 +30,7 @@ Status check_erases_removals(const std::string& config_path, const std::string& 
   if (std::ranges::count(parsed->config.volume_groups(), volume_group) == 0)
     return fail(Code::kNotFound, "no device class in {} has the volume group \"{}\"", config_path,
                 volume_group);
-  for (const model::DeviceClass& device_class : parsed->config.catalog.device_classes)
-    if (device_class.volume_group == volume_group && !device_class.is_thin() &&
-        device_class.erase != model::Erase::kZero)
-      return fail(Code::kFailedPrecondition,
-                  "each removal in device class {} would leave data in the free space again: set "
-                  "`erase: zero` in {} and run `systemctl reload lvmd` first",
-                  device_class.name, config_path);
-  return {};
+  return model::check_zeroes_removals(parsed->config.catalog, volume_group);
 }
 
 Status request_erasure(const std::filesystem::path& directory) {

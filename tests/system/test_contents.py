@@ -107,6 +107,8 @@ class Contents(unittest.TestCase):
         self.assert_copied(self.back_up("panic-clone"), "MODE_BLOCKS")
         self.check(self.as_member("lvmd.v1.MountService/Mount", name="panic-clone",
                                   device_class="thin"), "PERMISSION_DENIED")
+        self.check(self.as_member("proto.LVService/CreateLVSnapshot", name="plain", device_class="thin",
+                                  source_volume="panic", access_type="rw"), "PERMISSION_DENIED", "UUID")
         self.check(self.stage("panic-clone"), "FAILED_PRECONDITION")
 
     @pytest.mark.long
@@ -128,12 +130,15 @@ class Contents(unittest.TestCase):
         self.check(self.stage("guest-back"), "FAILED_PRECONDITION", "raw block device")
 
     @pytest.mark.long
-    def test_a_volume_of_topolvm_is_copied_as_blocks_until_it_is_staged(self) -> None:
+    def test_a_volume_of_topolvm_is_copied_as_blocks_until_kubelet_has_mounted_it(self) -> None:
         """[P-XFER-26]"""
         name = new_id()
         self.node.shell(f"lvcreate -V 8M -n {name} vg_a/pool && mkfs.ext4 -q /dev/vg_a/{name}")
+        self.node.make(name, 8)
+        self.node.mount(name)
         self.assert_copied(self.back_up(name), "MODE_BLOCKS")
-        self.check(self.stage(name))
+        self.node.shell(f"mount --mkdir /dev/vg_a/{name} {_staging(name)}")
+        self.check(self.csi("NodeGetVolumeStats", name, volume_path=_staging(name)))
         self.assert_copied(self.back_up(name), "MODE_FILES")
 
     @pytest.mark.long
@@ -189,6 +194,29 @@ class Contents(unittest.TestCase):
         for kind, size, staged in (("xfs", 300, True), ("xfs", 152, False), ("btrfs", 64, False)):
             with self.subTest(kind=kind, staged=staged):
                 self.expand_over_a_signature(kind, size, staged)
+
+    @pytest.mark.long
+    def test_a_volume_on_the_extents_of_a_zfs_disk(self) -> None:
+        """[P-CREATE-7]: each of the 256 uberblocks at the end is a signature."""
+        self.node.make("zfs", 64, "other")
+        uberblock = struct.pack("<Q", 0xBAB10C).ljust(1024, b"\0")
+        self.node.write("/run/case/zfs", 2 * (bytes(128 << 10) + 128 * uberblock))
+        self.node.shell("dd if=/run/case/zfs of=/dev/vg_b/zfs bs=512k seek=127 conv=fsync")
+        self.node.must("RemoveLV", name="zfs", device_class="other")
+        self.node.make("next", 64, "other")
+
+    @pytest.mark.long
+    def test_a_new_file_system_is_not_mounted_without_its_record(self) -> None:
+        """[P-TAG-9]"""
+        self.node.make("locked", 8)
+        lock = "/run/lock/lvm/V_vg_a"
+        self.node.shell(f"systemd-run -q --unit=holder flock {lock} sleep infinity; "
+                        f"while flock -n {lock} true; do sleep 0.1; done")
+        first = self.stage("locked")
+        self.node.shell(f"systemctl stop holder && ! mountpoint {_staging('locked')}")
+        self.check(first, "ABORTED")
+        self.check(self.stage("locked"))
+        self.assertIn("lvmd.v1:fs=ext4", self.tags("vg_a/locked"))
 
     def test_a_volume_that_had_a_file_system_is_formatted_only_on_purpose(self) -> None:
         """[P-TAG-9, P-MOUNT-25]"""

@@ -98,6 +98,20 @@ class Erase(RecoveryCase):
         self.assert_erased("a")
         self.assertEqual(self.free(), free)
 
+    @pytest.mark.long
+    def test_a_thin_volume_does_not_wait_for_a_thick_one(self) -> None:
+        """[P-ERASE-3]"""
+        self.make("large", 16)
+        self.create("small", "thin")
+        self.fill("small", 1)
+        with self.held_at("eraser.flushed"):
+            self.remove("large", "thick")
+            self.until("pgrep -x eraser.flushed")
+            self.remove("small", "thin")
+            self.until("lvs -o data_percent vg_n/pool | grep ' 0.00'")
+        self.assert_erased("large")
+
+    @pytest.mark.long
     def test_the_free_space_is_zeroed(self) -> None:
         """[P-ERASE-6]"""
         self.make("stays")

@@ -88,7 +88,7 @@ class TenantBytes(unittest.TestCase):
     def test_a_group_on_a_volume_of_the_host(self) -> None:
         """[P-STATE-10]"""
         self.make_second_group(self.node.shell(
-            f"lvcreate -qq -y --devices {_DISK}0 -L 16M -n own vg_a && "
+            f"lvcreate -qq -y --devices {_DISK}0 -L 16M -n own --addtag lvmd.v1:fs=ext4 vg_a && "
             "losetup -f --show /dev/vg_a/own").split()[-1])
         self.node.await_health("vg_absent: SERVING")
 

@@ -32,13 +32,13 @@ Result<std::optional<probe::NotBlank>> patiently_why_not_blank(const std::string
   }
 }
 
-// Returns the type of the file system on the volume, or "" when the volume has no signature.
-Result<std::string> content(const OpenVolume& volume, const std::string& wanted) {
+// The type is empty when the volume has no signature.
+Result<Content> content(const OpenVolume& volume, const std::string& wanted) {
   const auto found = probe::leading_signatures(volume.path);
   if (!found) return std::unexpected(found.error());
   std::set<std::string> types;
   for (const probe::Signature& signature : *found) types.insert(signature.type);
-  if (types.empty()) return "";
+  if (types.empty()) return Content{};
   std::string there = fmt::format("{}", fmt::join(types, " and "));
   if (types.size() > 1)
     return other_content(volume, there,
@@ -49,7 +49,7 @@ Result<std::string> content(const OpenVolume& volume, const std::string& wanted)
         fmt::format("but lvmd mounts only {}", fmt::join(model::kFileSystems, ", ")));
   if (!wanted.empty() && there != wanted)
     return other_content(volume, there, fmt::format("not {}", wanted));
-  return there;
+  return Content{.fs_type = std::move(there)};
 }
 
 // The command that repairs a file system from a copy of its superblock.
@@ -79,9 +79,9 @@ Failure used_before(const OpenVolume& volume) {
 
 }  // namespace
 
-Result<std::string> mountable_content(const OpenVolume& volume, const ContentSpec& spec) {
+Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& spec) {
   const auto there = content(volume, spec.fs_type);
-  if (!there || !there->empty()) return there;
+  if (!there || !there->fs_type.empty()) return there;
   if (volume.content.was_used()) return used_before(volume);
   if (spec.format_as.empty())
     return fail(Code::kFailedPrecondition,
@@ -96,7 +96,7 @@ Result<std::string> mountable_content(const OpenVolume& volume, const ContentSpe
   if (!why) return std::unexpected(why.error());
   if (*why) {
     // A program of a mounter that has died may have finished in the meantime.
-    if (const auto by_now = content(volume, spec.fs_type); !by_now || !by_now->empty())
+    if (const auto by_now = content(volume, spec.fs_type); !by_now || !by_now->fs_type.empty())
       return by_now;
     return fail(Code::kFailedPrecondition,
                 "volume {} is not provably blank, so lvmd does not format it: {}: {}", volume.name,
@@ -109,7 +109,7 @@ Result<std::string> mountable_content(const OpenVolume& volume, const ContentSpe
   if (auto made = probe::make_filesystem(volume.path, spec.format_as); !made)
     return std::unexpected(made.error());
   failpoint("mounter.made");
-  return spec.format_as;
+  return Content{.fs_type = spec.format_as, .is_new = true};
 }
 
 }  // namespace lvmd::mounts::mounter

@@ -21,11 +21,16 @@ struct ContentSpec {
   std::string format_as{};
 };
 
-// Returns the type of the file system on the volume. When the volume is blank and
+struct Content {
+  std::string fs_type;
+  // This call has created the file system.
+  bool is_new = false;
+};
+
+// Returns the file system on the volume. When the volume is blank and
 // `spec.format_as` is set, creates a file system first [P-MOUNT-4, P-MOUNT-7]. FailedPrecondition,
 // with the content found, when lvmd cannot mount it or its type is not `spec.fs_type`. The caller
 // holds the lock of the volume. Blocks the calling thread.
-[[nodiscard]] Result<std::string> mountable_content(const OpenVolume& volume,
-                                                    const ContentSpec& spec);
+[[nodiscard]] Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& spec);
 
 }  // namespace lvmd::mounts::mounter

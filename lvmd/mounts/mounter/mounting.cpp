@@ -54,8 +54,11 @@ class Mounting {
       return std::unexpected(locked.error());
     failpoint("mounter.begun");
     if (!request_.bind_from) {
-      if (auto prepared = prepare_content(); !prepared) return std::unexpected(prepared.error());
-      if (volume_.record_first) return awaiting_record();
+      const auto found = mountable_content(volume_, request_.content);
+      if (!found) return std::unexpected(found.error());
+      fs_type_ = found->fs_type;
+      if (found->is_new && volume_.record_first) return awaiting_record();
+      if (auto checked = check_content(); !checked) return std::unexpected(checked.error());
     }
     for (int round = 0; round < kMaxRounds; ++round) {
       auto done = mount_on_directory();
@@ -81,12 +84,8 @@ class Mounting {
     return prepared;
   }
 
-  // Finds the file system on the volume, or makes one.
-  Status prepare_content() {
-    auto type = mountable_content(volume_, request_.content);
-    if (!type) return std::unexpected(type.error());
-    fs_type_ = std::move(*type);
-    if (!request_.check || volume_.record_first || is_mounted()) return {};
+  Status check_content() const {
+    if (!request_.check || is_mounted()) return {};
     return check_before_mount(volume_, fs_type_);
   }
 

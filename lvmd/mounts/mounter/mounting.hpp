@@ -48,7 +48,7 @@ struct MountRequest {
 
 // Mounts the volume and returns the mount, which may have existed before. Takes the lock of the
 // volume unless it existed; the lock is held until `volume` is closed. Idempotent, as
-// mount_volume(). With `volume.record_first`, it stops before it would mount the device.
+// mount_volume(). With `volume.record_first`, it stops after it has created a file system.
 [[nodiscard]] Result<internal::MountedVolume> mount_as_requested(const OpenVolume& volume,
                                                                  const MountRequest& request);
 

@@ -65,15 +65,32 @@ void submit_file_system(const volumes::Backend& backend, MounterClient& mounters
     if (!result || result->mounts().mounts().empty()) return done(result);
     const std::string& fs_type = result->mounts().mounts(0).fs_type();
     if (fs_type.empty() || fs_type == device.recorded_fs_type()) return done(result);
+    // Someone who looks into a claim does not make it a file system claim.
+    if (device.mode() == internal::VolumeDevice::UNKNOWN && job.has_mount() &&
+        !job.mount().format())
+      return done(result);
     record_content(backend, device, {.fs_type = fs_type},
-                   [&mounters, job, result, done](const volumes::ChangeOutcome& /*outcome*/) {
+                   [&mounters, job, result, done](const volumes::ChangeOutcome& outcome) {
                      if (!result->mounts().mounts(0).awaits_record()) return done(result);
+                     if (!outcome) return done(std::unexpected(outcome.error()));
                      mounters.submit(job, done);
                    });
   };
   internal::MountJob first = job;
-  exposed_device(first)->set_record_first(device.recorded_fs_type().empty());
+  exposed_device(first)->set_record_first(true);
   mounters.submit(std::move(first), std::move(replied));
+}
+
+// kubelet asks for the usage of each mount, also of those that TopoLVM or an older lvmd has made.
+void submit_usage(const volumes::Backend& backend, MounterClient& mounters,
+                  const internal::MountJob& job, MounterClient::Callback done) {
+  mounters.submit(job, [&backend, device = job.usage().device(),
+                        done = std::move(done)](const MountResult& result) {
+    if (result && !result->usage().fs_type().empty() && device.recorded_fs_type().empty())
+      record_content(backend, device, {.fs_type = result->usage().fs_type()},
+                     [](const volumes::ChangeOutcome& /*outcome*/) {});
+    done(result);
+  });
 }
 
 }  // namespace
@@ -81,7 +98,9 @@ void submit_file_system(const volumes::Backend& backend, MounterClient& mounters
 void submit_and_record(volumes::Backend& backend, MounterClient& mounters, internal::MountJob job,
                        MounterClient::Callback done) {
   const internal::VolumeDevice* const device = exposed_device(job);
-  if (device == nullptr)
+  if (job.usage().has_kubelet_target())
+    submit_usage(backend, mounters, job, std::move(done));
+  else if (device == nullptr)
     mounters.submit(std::move(job), std::move(done));
   else if (job.stage().target().kind() == internal::KubeletTarget::BLOCK_STAGING ||
            job.publish().target().kind() == internal::KubeletTarget::POD_DEVICE)

@@ -7,9 +7,9 @@
 
 namespace lvmd::mounts {
 
-// As MounterClient::submit(). Before the job gives a pod the device of a volume, the group's worker
-// records the block mode; before the job mounts a file system, it records the type. If the worker
-// cannot write the record, the job fails only if a transfer could then mount what the pod writes to
+// As MounterClient::submit(). The group's worker records the block mode before a pod gets the
+// device, a new file system before it is mounted, and an existing one afterwards. If it cannot, the
+// job fails only for a new file system, or if a transfer could then mount what the pod writes to
 // the device. Thread-safe. Detach `backend` before destroying `mounters`.
 void submit_and_record(volumes::Backend& backend, MounterClient& mounters, internal::MountJob job,
                        MounterClient::Callback done);

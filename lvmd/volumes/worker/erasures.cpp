@@ -109,12 +109,15 @@ bool Erasures::note(const std::string& subject, const Status& outcome) {
 void Erasures::watch_eraser() {
   const model::LogicalVolume& lv = running_->lv;
   if (read_checkpoint(checkpoint_of(lv)) != running_->resumed_at) setbacks_.erase(lv.path);
-  const bool has_old_rate = rate_of(lv) != running_->rate_mib;
-  if (has_old_rate) running_->process.kill(SIGKILL);
+  const bool thin_waits = std::ranges::any_of(queue_, [this](const model::LogicalVolume& other) {
+    return !other.pool.empty() && may_try(other.path);
+  });
+  const bool is_interrupted = rate_of(lv) != running_->rate_mib || (lv.pool.empty() && thin_waits);
+  if (is_interrupted) running_->process.kill(SIGKILL);
   const auto ended = running_->process.try_wait();
   if (ended && !*ended) return;
   std::string said = read_all(running_->process.errors.get(), kEraserName).value_or("");
-  if (!is_erased(lv) && !has_old_rate) {
+  if (!is_erased(lv) && !is_interrupted) {
     if (said.empty()) said = ended ? describe(**ended) : ended.error().message;
     note(lv.path, fail(Code::kInternal, "{}: {}", kEraserName, said));
   } else if (!said.empty()) {
@@ -152,6 +155,10 @@ void Erasures::update_queue(const model::VolumeGroup& group) {
   queue_.clear();
   for (const model::LogicalVolume& lv : group.logical_volumes)
     if (model::erasure_of(lv)) queue_.push_back(lv);
+  // A full pool must not wait for hours of zeroing.
+  std::ranges::sort(queue_, {}, [](const model::LogicalVolume& lv) {
+    return std::pair{lv.pool.empty(), std::string_view{lv.name}};
+  });
   free_space_left_ = reclaimer_.free_space_left(group);
   busy_ = has_work(group);
   if (!busy_) setbacks_.clear();
@@ -172,8 +179,11 @@ void Erasures::advance(model::VgState& state) {
     log::info(fmt::format("erased and removed {}", lv.path),
               {{log::kVg, state.name}, {log::kLv, lv.name}});
   }
-  if (state.group && may_try(kAllFreeSpace))
-    note(kAllFreeSpace, reclaimer_.advance_free_space(state));
+  if (state.group && may_try(kAllFreeSpace)) {
+    const Status useful =
+        free_space_left_ ? model::check_zeroes_removals(catalog_, state.name) : Status{};
+    note(kAllFreeSpace, useful ? reclaimer_.advance_free_space(state) : useful);
+  }
   if (running_ || !state.group) return;
   update_queue(*state.group);
   for (const model::LogicalVolume& lv : queue_) {

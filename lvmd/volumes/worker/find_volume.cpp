@@ -4,6 +4,7 @@
 #include "lvmd/model/available.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
+#include "lvmd/model/ownership.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -54,6 +55,22 @@ Result<const model::LogicalVolume*> find_volume(const model::VolumeGroup& group,
         .with(key::kDeviceClass, device_class.name)
         .with(key::kExisting, model::kind_of(*lv));
   return lv;
+}
+
+Status check_caller(model::Caller caller, const model::VolumeGroup& group, std::string_view name,
+                    std::string_view source) {
+  if (const model::LogicalVolume* const lv = group.find(name))
+    if (auto permitted = model::check_access(caller, *lv); !permitted) return permitted;
+  const model::LogicalVolume* const origin = group.find(source);
+  if (origin == nullptr) return {};
+  if (caller != model::Caller::kRoot && !model::is_object_uid(name) &&
+      model::content_of(*origin).mode == model::VolumeMode::kBlock)
+    return fail(Code::kPermissionDenied,
+                "name \"{}\" must be a UUID in lower case: udev would read a copy of the raw block "
+                "volume {} under any other name",
+                name, source)
+        .about("name", name);
+  return model::check_access(caller, *origin);
 }
 
 }  // namespace lvmd::volumes::worker

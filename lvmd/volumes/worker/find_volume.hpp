@@ -6,6 +6,7 @@
 
 #include "lvmd/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/model/volume_group.hpp"
 
 namespace lvmd::volumes::worker {
@@ -28,5 +29,10 @@ namespace lvmd::volumes::worker {
                                                               const model::ClassCatalog& catalog,
                                                               const std::string& class_name,
                                                               const std::string& name);
+
+// As model::check_access() for the volume and the source of a request, as far as they exist. The
+// worker checks this, because the server's state may lack an LV that the host has just created.
+[[nodiscard]] Status check_caller(model::Caller caller, const model::VolumeGroup& group,
+                                  std::string_view name, std::string_view source);
 
 }  // namespace lvmd::volumes::worker

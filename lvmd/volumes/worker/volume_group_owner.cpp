@@ -14,6 +14,7 @@
 #include "lvmd/volumes/worker/announcement.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
 #include "lvmd/volumes/worker/device_checks.hpp"
+#include "lvmd/volumes/worker/find_volume.hpp"
 #include "lvmd/volumes/worker/kernel_state.hpp"
 #include "lvmd/volumes/worker/new_volume.hpp"
 #include "lvmd/volumes/worker/removal.hpp"
@@ -146,11 +147,9 @@ ChangeOutcome VolumeGroupOwner::change(Planner<Request> planner, const Request& 
     Error why = state.group.error();
     return failed(std::move(why), std::move(state));
   }
-  // Checked here, because the server's state may not show an LV that the host has just created.
-  for (const std::string_view name : {std::string_view{request.name}, source_of(request)})
-    if (const model::LogicalVolume* const lv = state.group->find(name))
-      if (auto permitted = model::check_access(caller, *lv); !permitted)
-        return failed(permitted.error(), std::move(state));
+  if (auto permitted = check_caller(caller, *state.group, request.name, source_of(request));
+      !permitted)
+    return failed(permitted.error(), std::move(state));
   // A removal or a further expansion also ends a difference of the size.
   const auto& open = intents_.open_intents();
   const auto earlier = open.find(request.name);
