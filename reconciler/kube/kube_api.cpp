@@ -12,7 +12,8 @@
 namespace lvmd::reconciler::kube {
 namespace {
 
-constexpr int kPageSize = 500;
+// A page of the largest objects that another node can write must fit into memory [R-RIGHT-7].
+constexpr int kPageSize = 100;
 constexpr std::size_t kMaxQuoted = 200;
 
 std::string selector(std::string_view fields) {

@@ -341,9 +341,9 @@ TEST_CASE("only this node's objects are kept of a list without a selector [R-KUB
 TEST_CASE("paths select the node and are encoded [R-KUBE-1, R-KUBE-2, R-KUBE-4]",
           "[reconciler][kube]") {
   CHECK(list_path(volumes_path(Group::kTopolvm), "spec.nodeName=n1", "") ==
-        "/apis/topolvm.io/v1/logicalvolumes?limit=500&fieldSelector=spec.nodeName%3Dn1");
+        "/apis/topolvm.io/v1/logicalvolumes?limit=100&fieldSelector=spec.nodeName%3Dn1");
   CHECK(list_path(volumes_path(Group::kLegacy), "", "a+b=") ==
-        "/apis/topolvm.cybozu.com/v1/logicalvolumes?limit=500&continue=a%2Bb%3D");
+        "/apis/topolvm.cybozu.com/v1/logicalvolumes?limit=100&continue=a%2Bb%3D");
   CHECK(watch_path(volumes_path(Group::kTopolvm), "", "7", 300) ==
         "/apis/topolvm.io/v1/logicalvolumes?watch=true&allowWatchBookmarks=true&"
         "resourceVersion=7&timeoutSeconds=300");
