@@ -12,6 +12,7 @@
 #include "csi/lifecycle/passage.hpp"
 #include "reconciler/model/condition.hpp"
 #include "reconciler/model/quantity.hpp"
+#include "reconciler/model/text_limit.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -169,8 +170,9 @@ std::string call_of(const VolumeFailure& failure, const VolumeStatus& next) {
 std::optional<CsiFailure> to_status(const std::optional<VolumeFailure>& failure,
                                     const VolumeStatus& next) {
   if (!failure) return std::nullopt;
-  return CsiFailure{
-      .call = call_of(*failure, next), .reason = failure->reason, .message = failure->message};
+  return CsiFailure{.call = call_of(*failure, next),
+                    .reason = failure->reason,
+                    .message = truncate_text(failure->message)};
 }
 
 }  // namespace

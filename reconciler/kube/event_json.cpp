@@ -4,9 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lvmd/base/utf8.hpp"
 #include "reconciler/kube/json_member.hpp"
 #include "reconciler/kube/kube_api.hpp"
+#include "reconciler/model/text_limit.hpp"
 
 namespace lvmd::reconciler::kube {
 namespace {
@@ -17,13 +17,6 @@ constexpr const char* kNamespace = "default";
 constexpr const char* kComponent = "lvmd-reconciler";
 // The API server refuses longer messages.
 constexpr std::size_t kMaxMessage = 1024;
-
-std::string bounded(std::string message) {
-  constexpr std::string_view kEllipsis = "...";
-  if (message.size() <= kMaxMessage) return message;
-  message.resize(whole_characters(message, kMaxMessage - kEllipsis.size()).size());
-  return message.append(kEllipsis);
-}
 
 }  // namespace
 
@@ -46,7 +39,7 @@ std::string new_event(const LogicalVolume& object, const Event& event, const Eve
                     {"resourceVersion", object.resource_version}}},
                   {"type", event.is_warning ? "Warning" : "Normal"},
                   {"reason", event.reason},
-                  {"message", bounded(event.message)},
+                  {"message", truncate_text(event.message, kMaxMessage)},
                   {"count", series.count},
                   {"firstTimestamp", to_timestamp(series.first)},
                   {"lastTimestamp", to_timestamp(series.last)},
@@ -58,7 +51,7 @@ std::string new_event(const LogicalVolume& object, const Event& event, const Eve
 std::string event_patch(const Event& event, const EventSeries& series) {
   return to_body({{"count", series.count},
                   {"lastTimestamp", to_timestamp(series.last)},
-                  {"message", bounded(event.message)}});
+                  {"message", truncate_text(event.message, kMaxMessage)}});
 }
 
 }  // namespace lvmd::reconciler::kube

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "reconciler/kube/json_member.hpp"
+#include "reconciler/model/text_limit.hpp"
 
 namespace lvmd::reconciler::kube {
 namespace {
@@ -69,8 +70,10 @@ json to_json(const std::optional<SnapshotStatus>& snapshot) {
               {"attempts", snapshot->attempts}};
   for (const auto& [name, member] : kSnapshotTexts)
     object[name] = text_or_null((*snapshot).*member);
+  // A snapshot class can have any text here. One that is truncated was no valid name before.
   if (const LocationName& storage = snapshot->storage; !storage.is_empty())
-    object["storage"] = {{"namespace", storage.namespace_name}, {"name", storage.name}};
+    object["storage"] = {{"namespace", truncate_text(storage.namespace_name, kStatusFieldBytes)},
+                         {"name", truncate_text(storage.name, kStatusFieldBytes)}};
   return object;
 }
 

@@ -6,6 +6,8 @@
 #include <cctype>
 #include <utility>
 
+#include "reconciler/model/text_limit.hpp"
+
 namespace lvmd::reconciler {
 
 bool is_owned_condition(std::string_view type) {
@@ -15,6 +17,7 @@ bool is_owned_condition(std::string_view type) {
 
 Condition make_condition(std::string_view type, std::string_view status, std::string_view reason,
                          std::string message) {
+  message = truncate_text(message);
   return {.type = std::string{type},
           .status = std::string{status},
           .reason = std::string{reason},

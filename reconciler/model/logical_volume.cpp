@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "reconciler/model/names.hpp"
+#include "reconciler/model/text_limit.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -34,7 +35,8 @@ bool is_abandoned(const LogicalVolume& volume) {
 
 std::string retry_request(const LogicalVolume& volume) {
   const auto found = volume.annotations.find(std::string{kRetryAnnotation});
-  return found == volume.annotations.end() ? std::string{} : found->second;
+  return found == volume.annotations.end() ? std::string{}
+                                           : truncate_text(found->second, kStatusFieldBytes);
 }
 
 bool has_volume(const LogicalVolume& volume) {

@@ -6,6 +6,7 @@ reconciler_model = static_library(
   'logical_volume.cpp',
   'quantity.cpp',
   'snapshot_class.cpp',
+  'text_limit.cpp',
   'transfer.cpp',
   'uuid.cpp',
   include_directories: root,

@@ -8,6 +8,7 @@
 #include "lvmd/base/reason.hpp"
 #include "reconciler/model/backoff.hpp"
 #include "reconciler/model/reason.hpp"
+#include "reconciler/model/text_limit.hpp"
 #include "reconciler/volumes/failure.hpp"
 
 namespace lvmd::reconciler {
@@ -40,9 +41,9 @@ bool is_about_location(const Error& error) {
 }
 
 BackupLocationStatus status_of(const BackupLocation& location, BackupLocationPhase phase,
-                               std::string message, const std::string& node, std::string now) {
+                               std::string_view message, const std::string& node, std::string now) {
   return {.phase = phase,
-          .message = std::move(message),
+          .message = truncate_text(message),
           .last_checked = std::move(now),
           .node = node,
           .observed_generation = location.generation};
@@ -92,10 +93,10 @@ CheckFinding finding_of(const BackupLocation& location, const Result<Transfer>& 
             .is_passing = is_transient(error.code) || error.code == Code::kInternal};
   CheckFinding finding{.status = {}, .is_passing = true};
   const bool is_new = location.status && location.status->phase == BackupLocationPhase::kPending &&
-                      location.status->message != error.message;
+                      location.status->message != truncate_text(error.message);
   if (is_new && !is_lvmd_away(error)) {
     finding.status = location.status;
-    finding.status->message = error.message;
+    finding.status->message = truncate_text(error.message);
   }
   return finding;
 }

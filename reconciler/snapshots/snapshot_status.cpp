@@ -7,6 +7,7 @@
 
 #include "reconciler/model/condition.hpp"
 #include "reconciler/model/reason.hpp"
+#include "reconciler/model/text_limit.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/provisioned.hpp"
 
@@ -80,6 +81,7 @@ TransferError error_of(Operation operation, const Transfer& transfer) {
     error.message = transfer.phase == TransferPhase::kCancelled
                         ? "the transfer was cancelled"
                         : "lvmd did not report a reason for the failure";
+  error.message = truncate_text(error.message);
   return error;
 }
 
@@ -129,7 +131,7 @@ SnapshotStatus pending_restore(const LogicalVolume& desired) {
     snapshot.storage = requested->storage;
     snapshot.snapshot_id = requested->snapshot_id;
   } else {
-    snapshot.backup_id = desired.restore_from;
+    snapshot.backup_id = truncate_text(desired.restore_from, kStatusFieldBytes);
   }
   return snapshot;
 }
@@ -194,7 +196,7 @@ SnapshotReport blocked_report(const LogicalVolume& desired, const Error& error) 
   const auto& snapshot = desired.status.snapshot;
   if (snapshot && is_ours(*snapshot) && snapshot->phase != SnapshotPhase::kSucceeded) {
     report.snapshot = snapshot;
-    report.snapshot->message = describe(error);
+    report.snapshot->message = truncate_text(describe(error));
   }
   return report;
 }

@@ -7,6 +7,7 @@
 #include "lvmd/base/reason.hpp"
 #include "reconciler/model/names.hpp"
 #include "reconciler/model/reason.hpp"
+#include "reconciler/model/text_limit.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -49,7 +50,7 @@ VolumeStatus failed_status(const LogicalVolume& object, const Error& error) {
                                                   camel_case(reason_of(error)), describe(error)));
   if (is_transient(error.code)) return status;
   status.code = static_cast<std::uint32_t>(error.code);
-  status.message = describe(error);
+  status.message = truncate_text(describe(error));
   return status;
 }
 

@@ -250,3 +250,15 @@ TEST_CASE(
   CHECK(changes == 3);
   CHECK_FALSE(collection.put(json::object()));
 }
+
+TEST_CASE("a long message about a location is truncated, and written once [R-RIGHT-9]",
+          "[reconciler][storage]") {
+  const std::string input(5000, 'x');
+  const Result<Transfer> invalid = std::unexpected(make_error(Code::kInvalidArgument, "{}", input));
+  CHECK(found(invalid).status.value().message.size() == 1024);
+  const Result<Transfer> no_slot =
+      std::unexpected(make_error(Code::kResourceExhausted, "{}", input));
+  const CheckFinding first = found(no_slot);
+  CHECK(first.status.value().message.size() == 1024);
+  CHECK_FALSE(found(no_slot, storage(first.status)).status.has_value());
+}

@@ -4,7 +4,10 @@
 #include <string>
 
 #include "reconciler/app/plan.hpp"
+#include "reconciler/csi/csi_change.hpp"
+#include "reconciler/model/text_limit.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
+#include "reconciler/volumes/failure.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
 using namespace lvmd;
@@ -106,4 +109,35 @@ TEST_CASE("an unmet precondition of a transfer is in its condition, and never in
   CHECK(condition_in(status, type).reason == "NoCredentials");
   CHECK(status.code == 0);
   CHECK(status.snapshot->phase == volume.status.snapshot->phase);
+}
+
+TEST_CASE("a text is truncated between characters [R-RIGHT-9]", "[reconciler]") {
+  CHECK(truncate_text("abcdef", 6) == "abcdef");
+  CHECK(truncate_text("abcdefg", 6) == "abc...");
+  CHECK(truncate_text("éééé", 6) == "é...");
+  CHECK(truncate_text("\xff\xff\xff", 6) == "\xff...");
+}
+
+TEST_CASE("each long text of a volume's status is truncated [R-RIGHT-9]", "[reconciler]") {
+  const std::string input(5000, 'x');
+  const std::string truncated = std::string(1021, 'x') + "...";
+  const Error error = make_error(Code::kInvalidArgument, "{}", input);
+  LogicalVolume subject;
+  subject.annotations[std::string{kRetryAnnotation}] = input;
+  subject.status = failed_status(subject, error);
+  CHECK(subject.status.message == truncated);
+  CHECK(subject.status.conditions.at(0).message == truncated);
+
+  subject.status.snapshot = pending_restore(subject);
+  CHECK(subject.status.snapshot->retry_requested_at.size() == 256);
+  CHECK(subject.status.snapshot->retry_requested_at == retry_request(subject));
+  CHECK(blocked_report(subject, error).snapshot.value().message == truncated);
+  const SnapshotStatus outcome = lvmd::reconciler::advance(
+      *subject.status.snapshot, refused_transfer(Operation::kRestore, error).value());
+  CHECK(outcome.message == truncated);
+  CHECK(outcome.error.value().message == truncated);
+
+  subject.status.conditions.at(0).message = input;
+  const CsiChange derived = csi_change(subject, subject.status, false, CsiUse{.is_enabled = true});
+  CHECK(derived.status.value().failure.value().message == truncated);
 }

@@ -117,3 +117,15 @@ TEST_CASE("a restore from a deleted source begins at once, or is refused [R-ONLI
     CHECK_FALSE(check_copies(source, {world.store.object}).has_value());
   }
 }
+
+TEST_CASE("a request for a retry does not reopen a finished restore [R-RIGHT-10]",
+          "[reconciler][online]") {
+  OnlineWorld world;
+  world.be_restored();
+  REQUIRE(world.reconcile() == ReconcileResult::kWaiting);
+  world.transfers.end(Operation::kRestore, "uid-r", TransferPhase::kSucceeded);
+  REQUIRE(world.reconcile() == ReconcileResult::kSettled);
+  world.store.object.annotations[std::string{kRetryAnnotation}] = "now";
+  CHECK(world.reconcile() == ReconcileResult::kSettled);
+  CHECK(world.snapshot().phase == SnapshotPhase::kSucceeded);
+}
