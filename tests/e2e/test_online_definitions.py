@@ -3,6 +3,7 @@ that the API server refuses. The ids in brackets are rules of docs/reconciler.md
 
 from __future__ import annotations
 
+import json
 import tempfile
 import time
 from pathlib import Path
@@ -120,6 +121,28 @@ class OnlineDefinitions(ClusterCase):
         self.assertEqual(tell(*here, "Pending", "12:10:03", generation=2), "")
         loose = self.plane.kubectl("create", "token", ACCOUNT, "--namespace=lvmd-system").strip()
         self.assertIn("bound to no node", tell(loose, NODE, "Ready", "12:10:04"))
+
+    def test_the_status_of_a_storage_is_limited(self) -> None:
+        """[R-RIGHT-7, R-RIGHT-8]"""
+        manifest = self.online.storage({"provider": "local", "local": {"path": "/a", "secretName": "s"}})
+        manifest["metadata"]["name"] = "limited"
+        self.online.apply(manifest)
+        self.addCleanup(self.plane.kubectl, "delete", "snapshotbackupstorage", "limited",
+                        f"--namespace={NAMESPACE}")
+        own = {"phase": "Pending", "node": NODE}
+        for token, status, code in (
+                (self.token, {"message": "x" * 1025}, 403),
+                (self.token, {"message": "x" * 1024}, 200),
+                (self.token, {"lastChecked": f"2026-01-31T12:00:00.{'0' * 256}Z"}, 403),
+                (self.plane.admin_token.read_text(), {"message": "x" * 5000}, 200),
+                (self.token, {"observedGeneration": 1}, 200)):
+            answer = self.plane.call("PATCH", f"{_STORAGES}/limited/status", token,
+                                     {"status": {**own, **status}})
+            self.assertEqual(answer.status, code, answer.message)
+        with self.assertRaisesRegex(KubeError, "may not add to metadata.managedFields"):
+            self.plane.kubectl("apply", "--server-side", "--subresource=status", "--validate=false",
+                               "--field-manager=new", "--filename=-", token=self.token,
+                               input=json.dumps({**manifest, "status": own}))
 
     def test_a_storage_is_validated_unless_its_spec_says_otherwise(self) -> None:
         """[R-STORE-10]"""

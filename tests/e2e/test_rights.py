@@ -103,6 +103,21 @@ class Rights(ClusterCase):
             self.assert_allowed(self.patch(target, {"status": {"volumeID": "older", "code": 9}}))
             self.assert_forbidden(self.patch(target, {"status": {"volumeID": uid}}), "volumeID")
 
+    def test_a_finished_restore_stays_finished(self) -> None:
+        """[R-RIGHT-10]"""
+        for group in GROUPS:
+            target = path(self.on(HERE, group), "/status")
+            for operation, phase in (("Backup", "Succeeded"), ("Delete", "Pending"),
+                                     ("Restore", "Failed"), ("Restore", "Pending"),
+                                     ("Restore", "Succeeded")):
+                self.assert_allowed(self.patch(
+                    target, {"status": {"snapshot": {"operation": operation, "phase": phase}}}))
+            for status in ({"snapshot": {"phase": "Pending"}}, {"snapshot": {"phase": None}},
+                           {"snapshot": {"operation": "Backup"}}, {"snapshot": None}, None):
+                with self.subTest(group=group, status=status):
+                    self.assert_forbidden(self.patch(target, {"status": status}), "has succeeded")
+            self.assert_allowed(self.patch(target, {"status": {"currentSize": "2Gi"}}))
+
     def test_no_metadata_of_others(self) -> None:
         """[R-RIGHT-2]"""
         volume = self.on(HERE)
@@ -116,6 +131,9 @@ class Rights(ClusterCase):
             {"labels": {"example.com/new": "yes"}},
             {"finalizers": None},
             {"finalizers": ["example.com/kept", "example.com/new"]},
+            {"finalizers": ["example.com/kept"] * 2},
+            {"finalizers": ["example.com/kept", *[f"{GROUP}/logicalvolume"] * 2]},
+            {"generateName": "new"},
             {"ownerReferences": [{"apiVersion": "v1", "kind": "Node", "name": THERE, "uid": "1"}]},
         ):
             with self.subTest(metadata=metadata):
@@ -148,6 +166,7 @@ class Rights(ClusterCase):
             {"metadata": {"annotations": None}},
             {"metadata": {"labels": {"example.com/new": "yes"}}},
             {"metadata": {"finalizers": ["example.com/new"]}},
+            {"metadata": {"generateName": "new"}},
             {"spec": {"unschedulable": True}},
             {"spec": {"taints": [{"key": "example.com/new", "effect": "NoExecute"}]}},
         ):

@@ -69,6 +69,21 @@ spec:
         'lvmd-reconciler of node "' + variables.node + '" may take over this SnapshotBackupStorage from '
         + 'node "' + variables.oldNode + '" only with the phase Pending, and only if that node no '
         + 'longer updates the status'
+    # All nodes read the storages into their memory.
+    - expression: >-
+        !variables.isStatus || !has(object.status) || dyn(object.status).all(key,
+        (variables.hadStatus && dyn(object.status)[?key] == dyn(oldObject.status)[?key])
+        || size(bytes('%s'.format([dyn(object.status)[key]]))) <= (key == 'message' ? 1024 : 256))
+      reason: Forbidden
+      message: >-
+        lvmd-reconciler may write at most 1024 bytes into status.message, and 256 into any other field
+    # The API server limits the other entries that a write of the status adds.
+    - expression: >-
+        !variables.isStatus
+        || size(dyn(object.metadata).?managedFields.orValue([]).filter(one, one.operation == 'Apply'))
+        <= size(dyn(oldObject.metadata).?managedFields.orValue([]).filter(one, one.operation == 'Apply'))
+      reason: Forbidden
+      message: lvmd-reconciler may not add to metadata.managedFields by server-side apply
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
