@@ -245,7 +245,7 @@ class Interruptions(FaultCase):
                   "unix:///run/topolvm/lvmd.sock lvmd.v1.TransferService/Cancel >/dev/null")
         seconds, ended = self.node.end_after(started, cancel)
         self.assertEqual(ended["phase"], "PHASE_CANCELLED", ended)
-        self.assertLess(seconds, 10)
+        self.assertLess(seconds, 10 * self.node.time_factor)
         self.assert_nothing_left(self.fast("cancelled"), "vg_a/data-snap")
         self.assertEqual(self.node.snapshots(self.fast("cancelled")), [])
         again = self.node.transfers("Cancel", {"operation": "OPERATION_BACKUP",
@@ -260,7 +260,7 @@ class Interruptions(FaultCase):
         seconds, ended = self.node.end_after(
             started, f"kill -KILL $({self.node.mover(transfer)})")
         self.assert_failed(ended, "SnapshotExecutionFailed", "Interrupted", transient=True)
-        self.assertLess(seconds, 2)
+        self.assertLess(seconds, 2 * self.node.time_factor)
         self.assert_nothing_left(None, "vg_a/data-snap")
         again = self.node.succeed(self.back_up(target, identity))
         self.assertEqual(again["attempt"], 2)

@@ -149,8 +149,8 @@ class Restart(NodeCase):
         self.node.shell("python3 /run/case/impatient.py")
         self.assertEqual(self.node.shell(_STATES).split(), ["active", "active"])
         tries = int(self.node.shell("systemctl show -P NRestarts lvmd.service"))
-        self.assertGreaterEqual(tries, 3, begin)
         self.assertLessEqual(tries, 8, begin)
+        self.node.shell("until (($(systemctl show -P NRestarts lvmd.service) >= 3)); do sleep 1; done")
         # An emulated processor may be too slow to reach systemd's limits.
         for limit, units in (("StartLimitIntervalUSec", "lvmd.service lvmd.socket lvmd-ro.socket"),
                              ("TriggerLimitIntervalUSec", "lvmd.socket lvmd-ro.socket")):

@@ -49,6 +49,7 @@ class Runner:
             if self.pattern and not self.listed(part):
                 return result
             self._make(part)
+            self.prepare(part)
             self._run(part, result)
         except DevError as error:
             result.fail("the suite can run", str(error))
