@@ -22,7 +22,7 @@ std::optional<Sector> read_sector(int fd, std::uint64_t number) {
   return sector;
 }
 
-template <typename Number, std::endian Order = std::endian::big>
+template <typename Number, std::endian kOrder = std::endian::big>
 struct Field {
   std::size_t offset;
 
@@ -31,7 +31,7 @@ struct Field {
     Number number{};
     if (base + offset + sizeof number > sector.size()) return static_cast<Number>(-1);
     std::memcpy(&number, &sector.at(base + offset), sizeof number);
-    return Order == std::endian::native ? number : std::byteswap(number);
+    return kOrder == std::endian::native ? number : std::byteswap(number);
   }
 };
 

@@ -184,7 +184,10 @@ void Erasures::advance(model::VgState& state) {
         free_space_left_ ? model::check_zeroes_removals(catalog_, state.name) : Status{};
     note(kAllFreeSpace, useful ? reclaimer_.advance_free_space(state) : useful);
   }
-  if (running_ || !state.group) return;
+  if (!running_ && state.group) start_next(state);
+}
+
+void Erasures::start_next(model::VgState& state) {
   update_queue(*state.group);
   for (const model::LogicalVolume& lv : queue_) {
     if (is_erased(lv) || !may_try(lv.path)) continue;

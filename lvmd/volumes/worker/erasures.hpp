@@ -73,6 +73,7 @@ class Erasures {
   void watch_eraser();
   [[nodiscard]] bool examine();
   void advance(model::VgState& state);
+  void start_next(model::VgState& state);
   void update_queue(const model::VolumeGroup& group);
   [[nodiscard]] Status start(const model::LogicalVolume& lv, model::VgState& state);
   void report();
