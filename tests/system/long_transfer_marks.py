@@ -138,7 +138,8 @@ class Repetitions(RestoreCase):
         """[P-XFER-22]"""
         node, name, identity = self.node, self.volume(), new_id()
         node.succeed(self.restore(name, identity))
-        node.shell(f"{_LOSE_RECORDS}; lvchange -q --deltag lvmd.v1:restored={identity} vg_a/{name}")
+        node.shell(f"{_LOSE_RECORDS}; lvchange -q --deltag lvmd.v1:restored={identity} "
+                   f"--deltag lvmd.v1:fs=ext4 vg_a/{name}")
         before = node.shell(f"sha256sum /dev/vg_a/{name}")
         ended = node.succeed(self.restore(name, identity))
         self.assertEqual(ended["verification"]["result"], "RESULT_MATCHES", ended)

@@ -96,9 +96,14 @@ TEST_CASE("mounters wait for the next jobs, which need no new ones [P-MOUNT-24]"
   const std::string name = stage.volume();
   const std::string other = stage.volume();
   const auto waiting = [] {
-    // A mounter that has done its job may be about to exit.
+    // After a short job, such as the mount after mkfs, one of two mounters may be about to exit.
     std::vector<int> pids;
-    REQUIRE(eventually([&] { return (pids = pids_of("lvmd-mounter")).size() == 2; }, kStepLimit));
+    const auto two_stay = [&] {
+      pids = pids_of("lvmd-mounter");
+      std::this_thread::sleep_for(std::chrono::seconds{1});
+      return pids.size() == 2 && pids == pids_of("lvmd-mounter");
+    };
+    REQUIRE(eventually(two_stay, kStepLimit));
     return pids;
   };
   static_cast<void>(mounted(stage.client(), request_for(name, "ext4")));
