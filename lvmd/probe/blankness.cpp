@@ -2,9 +2,12 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
+#include <string_view>
 
 #include "lvmd/base/files.hpp"
 #include "lvmd/base/unique_fd.hpp"
@@ -29,6 +32,29 @@ Result<std::optional<NotBlank>> why_not_blank(const std::string& device_path) {
   if (!std::ranges::all_of(*start, [](char c) { return c == '\0'; }))
     return NotBlank{.why = "its first MiB is not all zeros"};
   return std::nullopt;
+}
+
+Result<std::string> find_backup_superblock(int fd, const std::string& path) {
+  using namespace std::string_view_literals;
+  struct Copy {
+    std::string_view type;
+    std::uint64_t offset;
+    std::string_view magic;
+  };
+  const off_t end = ::lseek(fd, 0, SEEK_END);
+  if (end < 0) return fail_errno(errno, fmt::format("size of {}", path));
+  const auto size = static_cast<std::uint64_t>(end);
+  // ext4: block group 1, with blocks of 1 KiB and 4 KiB; "no limit of mounts" precedes the magic
+  // number. XFS has 4, 8, 16 or 32 allocation groups, so one of them begins at a quarter.
+  constexpr auto kExt4 = "\xff\xff\x53\xef"sv;
+  for (const auto& [type, offset, magic] :
+       {Copy{"ext4", (8U << 20U) + 1024 + 0x36, kExt4}, Copy{"ext4", (128U << 20U) + 0x36, kExt4},
+        Copy{"btrfs", (64U << 20U) + 0x40, "_BHRfS_M"}, Copy{"xfs", size / 4, "XFSB"}}) {
+    const auto found = read_at(fd, offset, magic.size(), fmt::format("read {}", path));
+    if (!found) return std::unexpected(found.error());
+    if (*found == magic) return std::string{type};
+  }
+  return "";
 }
 
 }  // namespace lvmd::probe

@@ -26,4 +26,9 @@ struct NotBlank {
 // calling thread until the device answers. May be called from any thread.
 [[nodiscard]] Result<std::optional<NotBlank>> why_not_blank(const std::string& device_path);
 
+// The type of a file system whose second superblock is where mkfs puts it by default; empty if
+// there is none. Misses an XFS that was expanded or aligned to stripes. Only reads. `path` is for
+// messages.
+[[nodiscard]] Result<std::string> find_backup_superblock(int fd, const std::string& path);
+
 }  // namespace lvmd::probe

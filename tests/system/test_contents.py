@@ -229,10 +229,20 @@ class Contents(unittest.TestCase):
         self.check(self.stage("used-clone"), "FAILED_PRECONDITION")
         refused = self.stage("used")
         self.check(refused, "FAILED_PRECONDITION", "e2fsck")
-        node.shell(" && ".join(refused.message.split("`")[3::2]))
-        # The reply to a change brings the newest state.
-        node.make("used", 16)
+        node.shell(refused.message.split("`")[3])
         self.check(self.stage("used"))
+
+    @pytest.mark.long
+    def test_a_damaged_volume_without_a_record_is_not_formatted(self) -> None:
+        """[P-MOUNT-25]"""
+        for kind, size in (("ext4", 32), ("ext4", 600), ("xfs", 1024), ("btrfs", 128)):
+            with self.subTest(kind=kind, size=size):
+                name = new_id()
+                self.node.shell(f"lvcreate -V {size}M -n {name} vg_a/pool && cd /dev/vg_a && "
+                                f"mkfs.{kind} -q {name} && blkdiscard -f -z -l 1M {name}")
+                # The reply to a change brings the newest state.
+                self.node.make(name, size)
+                self.check(self.stage(name, kind), "FAILED_PRECONDITION", f"({kind})")
 
     @pytest.mark.long
     def test_a_degraded_group_blocks_no_staging(self) -> None:

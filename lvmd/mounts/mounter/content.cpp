@@ -58,12 +58,12 @@ std::string_view repair_command(std::string_view fs_type) {
   return fs_type == "btrfs" ? "btrfs rescue super-recover" : "e2fsck";
 }
 
-Failure used_before(const OpenVolume& volume) {
-  const std::string& type = volume.content.fs_type;
-  const std::string to_format = fmt::format(
-      "To discard its data and format it on purpose, run `blkdiscard -z -l 1M {}` and `lvchange "
-      "--deltag {} {}`",
-      volume.path, fmt::join(model::content_tags(volume.content), " --deltag "), volume.name);
+// `type` is that of the lost file system, and empty for a raw block volume.
+Failure used_before(const OpenVolume& volume, std::string_view type, const ContentSpec& spec) {
+  const std::string new_type = spec.fs_type.empty() ? "ext4" : spec.fs_type;
+  const std::string to_format =
+      fmt::format("To discard its data and format it on purpose, run `mkfs.{} {} {}`", new_type,
+                  new_type == "ext4" ? "-F -m 0" : "-f", volume.path);
   if (type.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} was used as a raw block device, so lvmd does not format it. {}",
@@ -82,7 +82,13 @@ Failure used_before(const OpenVolume& volume) {
 Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& spec) {
   const auto there = content(volume, spec.fs_type);
   if (!there || !there->fs_type.empty()) return there;
-  if (volume.content.was_used()) return used_before(volume);
+  if (volume.content.was_used()) return used_before(volume, volume.content.fs_type, spec);
+  // A volume that lvmd has created on used extents can have such a copy too.
+  if (volume.adopted) {
+    const auto lost = probe::find_backup_superblock(volume.fd.get(), volume.path);
+    if (!lost) return std::unexpected(lost.error());
+    if (!lost->empty()) return used_before(volume, *lost, spec);
+  }
   if (spec.format_as.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} has no file system: set format and fs_type to create one", volume.name)

@@ -46,7 +46,8 @@ Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
                     .read_only = !device.writable(),
                     .snapshot = device.snapshot(),
                     .content = {.fs_type = device.recorded_fs_type()},
-                    .record_first = device.record_first()};
+                    .record_first = device.record_first(),
+                    .adopted = device.adopted()};
   if (device.mode() == internal::VolumeDevice::BLOCK)
     volume.content.mode = model::VolumeMode::kBlock;
   const std::string mapped =

@@ -34,6 +34,7 @@ struct OpenVolume {
   model::ContentRecord content{};
   // As in internal::VolumeDevice.
   bool record_first = false;
+  bool adopted = false;
 };
 
 // Opens the device. FailedPrecondition unless it is the device of that volume [P-MOUNT-3].
