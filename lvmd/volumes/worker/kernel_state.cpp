@@ -121,6 +121,24 @@ Status remove_stale_devices(const model::VolumeGroup& group, std::string_view na
   });
 }
 
+Status undo_cache_attachment(const model::VolumeGroup& group, std::string_view name,
+                             const model::LogicalVolume& cache) {
+  const std::string origin = model::mapped_name(group.name, name);
+  const std::string attached = model::mapped_name(group.name, cache.name) + "_cvol";
+  return remove_selected(group, "an incomplete attachment of a cache", [&](const Devices& all) {
+    Devices left;
+    for (const GroupDevice& device : all) {
+      const std::string& mapped = device.listed.name;
+      const bool is_origin = (mapped == origin + "_wcorig" || mapped == origin + "_corig") &&
+                             !has_volume(group, device.volume.lv_id);
+      const bool is_unused_cache =
+          device.volume.lv_id == cache.id && device.info.state.open_count == 0;
+      if (is_origin || is_unused_cache || mapped.starts_with(attached)) left.push_back(device);
+    }
+    return left;
+  });
+}
+
 Status undo_partial_activation(const model::VolumeGroup& group, const model::LogicalVolume& lv,
                                bool is_new) {
   if (lv.is_active() || lv.pool_condition) return {};

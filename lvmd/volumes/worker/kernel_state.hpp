@@ -18,7 +18,7 @@ namespace lvmd::volumes::worker {
 // still be active, with its present size.
 [[nodiscard]] Status check_kernel(const model::VolumeGroup& after, const model::LogicalVolume& lv);
 
-// The two functions below take LVM's lock of the group only if there is a device to remove. They
+// The functions below take LVM's lock of the group only if there is a device to remove. They
 // return Aborted if another process holds the lock, and FailedPrecondition if a device is open.
 // They log what they remove, and are idempotent.
 
@@ -33,5 +33,10 @@ namespace lvmd::volumes::worker {
 // activated that part.
 [[nodiscard]] Status undo_partial_activation(const model::VolumeGroup& group,
                                              const model::LogicalVolume& lv, bool is_new);
+
+// Removes the devices that LVM has made to wipe `cache` and to attach it to the volume `name`,
+// which does not exist any more. LVM attaches only an inactive cache volume.
+[[nodiscard]] Status undo_cache_attachment(const model::VolumeGroup& group, std::string_view name,
+                                           const model::LogicalVolume& cache);
 
 }  // namespace lvmd::volumes::worker

@@ -117,14 +117,7 @@ bool may_be_half_built(const model::LogicalVolume& lv, const model::Ownership& o
 
 // Removes a new volume that no client has received.
 Result<Progress> discard(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                         const Intent& intent, const model::ClassCatalog& catalog,
-                         GroupReader& reader, LvmExecutor& executor) {
-  // LVM activates the volume of --cachevol to wipe it, and only attaches an inactive one.
-  const std::string path = cache_options(intent.ownership, catalog)["cachevol"];
-  if (const auto* const cache = group.find(path.substr(path.rfind('/') + 1));
-      intent.kind == Intent::Kind::kCreate && cache != nullptr && cache->device &&
-      check_unused(group.id, *cache))
-    return run(executor, deactivate_command(executor.path(cache->name)));
+                         const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
   const model::LogicalVolume* const part = find_unattached_part(group, lv);
   return remove(group, part != nullptr ? *part : lv, intent, reader, executor);
 }
@@ -143,8 +136,23 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
                  {{log::kVg, group.name}, {log::kLv, lv.name}});
     return remove(group, lv, intent, reader, executor);
   }
+  // LVM commits the attachment of a cache before the device gets its new table.
+  if (lv.segment_type.contains("cache"))
+    if (auto done = run(executor, refresh_command(executor.path(lv.name))); !done) return done;
   if (auto loaded = load_size(lv, executor); !loaded) return loaded;
   return settled_if(make_ready(lv, intent, executor));
+}
+
+// For an intent whose volume does not exist.
+Status remove_leftovers(const model::VolumeGroup& group, const Intent& intent,
+                        const model::ClassCatalog& catalog, LvmExecutor& executor) {
+  const bool removes = intent.kind == Intent::Kind::kRemove || intent.kind == Intent::Kind::kUndo;
+  const std::string path = cache_options(intent.ownership, catalog)["cachevol"];
+  const model::LogicalVolume* const cache = group.find(path.substr(path.rfind('/') + 1));
+  if (!removes && cache == nullptr) return {};
+  const auto removing = executor.announce("dmsetup remove", intent.volume, kDeviceLimit);
+  return removes ? remove_stale_devices(group, intent.volume, intent.lv_id)
+                 : undo_cache_attachment(group, intent.volume, *cache);
 }
 
 Result<Progress> step(const Intent& intent, const IntentLog& intents,
@@ -155,12 +163,8 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
   const model::VolumeGroup& group = *state.group;
   if (group.id != intent.vg_id) return Progress::kSettled;
   const model::LogicalVolume* const lv = group.find(intent.volume);
-  if (lv == nullptr || !intent.is_about(*lv)) {
-    if (intent.kind != Intent::Kind::kRemove && intent.kind != Intent::Kind::kUndo)
-      return Progress::kSettled;
-    const auto removing = executor.announce("dmsetup remove", intent.volume, kDeviceLimit);
-    return settled_if(remove_stale_devices(group, intent.volume, intent.lv_id));
-  }
+  if (lv == nullptr || !intent.is_about(*lv))
+    return settled_if(remove_leftovers(group, intent, catalog, executor));
   // Loading the size destroys nothing, however old the record is.
   if (intent.kind != Intent::Kind::kResize && !intent.is_recent(group))
     return fail(Code::kFailedPrecondition,
@@ -171,7 +175,7 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
     case Intent::Kind::kCreate:
     case Intent::Kind::kSnapshot:
       if (may_be_half_built(*lv, intent.ownership, catalog))
-        return discard(group, *lv, intent, catalog, reader, executor);
+        return discard(group, *lv, intent, reader, executor);
       return complete(group, *lv, intent, reader, executor);
     case Intent::Kind::kResize:
       return load_size(*lv, executor);
@@ -180,7 +184,7 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
         return std::unexpected(prepared.error());
       return remove(group, *lv, intent, reader, executor);
     case Intent::Kind::kUndo:
-      return discard(group, *lv, intent, catalog, reader, executor);
+      return discard(group, *lv, intent, reader, executor);
   }
   return fail(Code::kInternal, "unknown kind of intent");
 }
