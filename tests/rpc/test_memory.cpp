@@ -134,12 +134,13 @@ TEST_CASE("the log has a part of a caller's calls, and the number of the others 
       std::chrono::ceil<std::chrono::seconds>(std::chrono::steady_clock::now() - begin).count();
   // Reported within 10 s, and when lvmd stops.
   REQUIRE(node->send_stop());
-  REQUIRE(node->wait_for_exit(kLimit) == 0);
+  const int status = node->wait_for_exit(kLimit).value_or(-1);
   const std::string log = node->log();
+  INFO(log);
+  REQUIRE(status == 0);
   const auto written = count_of(log, "device-class not found: missing");
   CHECK(written >= 10);
   CHECK(written <= static_cast<std::size_t>(10 * (seconds + 1)));
-  INFO(log);
   // A periodic report can fall between the calls.
   const std::string report = fmt::format("uid {}: suppressed ", ::geteuid());
   std::size_t suppressed = 0;

@@ -289,7 +289,8 @@ TEST_CASE("records of a newer lvmd are acted upon by nobody, and the log says so
   const std::string journal =
       output_of("journalctl -u lvmd.service --no-pager -o cat --since '" + begin + "'");
   INFO(journal);
-  const std::string logged = "lvmd does not act on the record " + record.string();
+  // The entries of the refused calls quote it within their lines.
+  const std::string logged = "\nlvmd does not act on the record " + record.string();
   REQUIRE(journal.contains(logged));
   CHECK(journal.contains("a newer lvmd wrote the record"));
   // Once, not with each change.
