@@ -31,7 +31,7 @@ _TREES = {
 # What a demo builds, and the minutes of its first run and of later runs with two CPUs.
 _PLANS = {
     _VOLUME: ("lvmd and grpcurl", "6 to 12", "less than a minute"),
-    _SNAPSHOT: ("lvmd, grpcurl and restic", "8 to 16", "about two minutes"),
+    _SNAPSHOT: ("lvmd, grpcurl and restic", "11 to 20", "five to eight minutes"),
     _CLUSTER: ("lvmd and Kubernetes", "18 to 36", "about five minutes"),
 }
 _LIMIT_SECONDS = 15 * 60
