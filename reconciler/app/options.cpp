@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "lvmd/base/this_process.hpp"
 #include "reconciler/kube/kubeconfig.hpp"
 
 namespace lvmd::reconciler {
@@ -29,11 +30,6 @@ const std::map<std::string, RestoreGate> kRestoreGates{{"phase", RestoreGate::kP
 
 // At least two comparisons find the volume without an object in this time.
 constexpr std::chrono::seconds kShortestGrace{10};
-
-std::string host_name() {
-  std::array<char, HOST_NAME_MAX + 1> name{};
-  return ::gethostname(name.data(), name.size()) == 0 ? name.data() : "";
-}
 
 // Options that are parsed from text.
 struct Text {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <condition_variable>
 #include <deque>
@@ -18,3 +17,5 @@
 #include <span>
 #include <thread>
 #include <variant>
+
+#include "tests/catch_runner/catch.hpp"

@@ -2,8 +2,9 @@
 #define CATCH_CONFIG_RUNNER
 #include "tests/catch_runner/run_cases.hpp"
 
-#include <catch2/catch.hpp>
 #include <iostream>
+
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::catch_runner {
 
@@ -11,7 +12,11 @@ int run_cases(int argc, char** argv, const std::function<std::string()>& set_up)
   Catch::Session session;
   if (const int wrong = session.applyCommandLine(argc, argv); wrong != 0) return wrong;
   const Catch::ConfigData& config = session.configData();
-  if (!config.listTests && !config.listTestNamesOnly && !config.listTags && !config.showHelp) {
+  bool only_lists = config.listTests || config.listTags || config.showHelp;
+#if !__has_include(<catch2/catch_all.hpp>)
+  only_lists = only_lists || config.listTestNamesOnly;
+#endif
+  if (!only_lists) {
     if (const std::string reason = set_up(); !reason.empty()) {
       std::cerr << argv[0] << ": " << reason << '\n';
       return 2;

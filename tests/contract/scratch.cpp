@@ -2,8 +2,9 @@
 
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <cstdlib>
+
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::contract {
 namespace {

@@ -1,8 +1,8 @@
 // GetLVList, Watch, health and reflection. The cases of GetFreeBytes are where space is allocated
 // and freed.
 #include <algorithm>
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 
 using namespace lvmd;

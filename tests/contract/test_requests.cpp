@@ -1,6 +1,6 @@
 // Invalid requests: refused with field and value, before anything is done.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 
 using namespace lvmd;

@@ -1,9 +1,10 @@
 #include "tests/object_store/store_contract.hpp"
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <optional>
+
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::controller::test {
 namespace {

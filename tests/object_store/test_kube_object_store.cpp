@@ -2,7 +2,6 @@
 // LVMD_ADMIN_KUBECONFIG that of the others who write.
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <memory>
@@ -13,6 +12,7 @@
 #include "reconciler/kube/http_client.hpp"
 #include "reconciler/kube/kube_api.hpp"
 #include "reconciler/kube/kubeconfig.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/object_store/store_contract.hpp"
 
 using namespace lvmd;

@@ -4,12 +4,12 @@
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <memory>
 #include <string>
 
 #include "csi.grpc.pb.h"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

@@ -6,13 +6,13 @@
 
 #include <algorithm>
 #include <array>
-#include <catch2/catch.hpp>
 #include <cerrno>
 #include <cstdint>
 #include <map>
 #include <utility>
 
 #include "lvmd/base/unique_fd.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/rig.hpp"
 
 namespace lvmd::rpc {

@@ -1,9 +1,9 @@
 // A node with a volume for the cases of MountService.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <memory>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

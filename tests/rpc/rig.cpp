@@ -5,9 +5,10 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstdlib>
 #include <cstring>
+
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::rpc {
 namespace {

@@ -1,9 +1,9 @@
 // What holds for all calls of csi-controller, and the calls for attaching.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <set>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/controller_rig.hpp"
 
 using namespace lvmd;

@@ -1,7 +1,7 @@
 // Snapshots of csi-controller, as the sidecars see it.
-#include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/controller_rig.hpp"
 
 using namespace lvmd;

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
-#include <catch2/catch.hpp>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -12,6 +11,7 @@
 #include <string>
 
 #include "csi/app/sidecar_server.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/controller_rig.hpp"
 
 using namespace lvmd;

@@ -1,9 +1,9 @@
 // Volumes of csi-controller, as the sidecars see it.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <set>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/controller_rig.hpp"
 
 using namespace lvmd;

@@ -2,12 +2,12 @@
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <string>
 
 #include "csi.grpc.pb.h"
 #include "pluginregistration.grpc.pb.h"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/fakes/layout.hpp"
 #include "tests/rpc/rig.hpp"
 

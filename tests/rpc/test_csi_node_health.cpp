@@ -1,5 +1,4 @@
 // csi.v1.Node: the condition and the health of volumes, and the health of the storage.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -7,6 +6,7 @@
 #include "csi.grpc.pb.h"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/fakes/layout.hpp"
 #include "tests/rpc/csi_node_stage.hpp"
 #include "tests/rpc/rig.hpp"

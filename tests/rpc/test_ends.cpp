@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <catch2/catch.hpp>
 #include <functional>
 #include <future>
 #include <string>
 #include <vector>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/crowd.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"

@@ -1,6 +1,6 @@
 // Errors for programs: google.rpc.ErrorInfo.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

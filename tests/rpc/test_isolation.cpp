@@ -1,7 +1,7 @@
 // One volume group whose disk does not respond: the other groups, and all reads, continue.
-#include <catch2/catch.hpp>
 #include <chrono>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

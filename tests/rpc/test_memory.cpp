@@ -1,11 +1,11 @@
 // Limits of memory and log entries that one user can cause.
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <fstream>
 #include <future>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/half_sent.hpp"
 #include "tests/rpc/rig.hpp"

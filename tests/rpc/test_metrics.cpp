@@ -2,9 +2,9 @@
 #include <sys/socket.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 
 #include "lvmd/base/unique_fd.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 #include "tests/rpc/transfer_stage.hpp"

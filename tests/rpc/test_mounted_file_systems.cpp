@@ -1,6 +1,6 @@
 // The calls of MountService for a mounted file system: GrowFileSystem and GetUsage.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/mount_stage.hpp"
 #include "tests/rpc/rig.hpp"

@@ -1,8 +1,8 @@
 // MountService up to the mounter: refused calls, the mounter's jobs, and mounters that are slow or
 // have ended.
 #include <array>
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/mount_stage.hpp"
 #include "tests/rpc/rig.hpp"

@@ -1,10 +1,10 @@
 // Owners of volumes: set at creation or later, and listed on the full socket.
 #include <algorithm>
-#include <catch2/catch.hpp>
 
 #include "lvmd/base/reason.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "reconciler/lvmd_client/lvmd_client.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

@@ -1,5 +1,4 @@
 // The client of lvmd-reconciler: calls to lvmd, and waiting for it.
-#include <catch2/catch.hpp>
 #include <future>
 #include <mutex>
 #include <thread>
@@ -7,6 +6,7 @@
 #include "lvmd/base/reason.hpp"
 #include "reconciler/lvmd_client/lvmd_client.hpp"
 #include "reconciler/model/reason.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

@@ -3,7 +3,6 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -14,6 +13,7 @@
 #include "lvmd/v1/transfer.grpc.pb.h"
 #include "reconciler/lvmd_client/lvmd_client.hpp"
 #include "reconciler/model/reason.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace std::chrono_literals;

@@ -1,7 +1,7 @@
 // Reloads of lvmd.yaml while clients are connected.
 #include <algorithm>
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/fakes/layout.hpp"
 #include "tests/rpc/rig.hpp"

@@ -1,10 +1,10 @@
 // The tag that permits a restore to write: set before a mover is requested, replaced before success
 // is reported. The cases show a mover's work by its record only.
 #include <algorithm>
-#include <catch2/catch.hpp>
 
 #include "lvmd/model/ownership.hpp"
 #include "reconciler/lvmd_client/lvmd_client.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/transfer_stage.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,6 @@
 // States that change without a call.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

@@ -1,7 +1,7 @@
 // Watch for a transfer while it runs, and when its mover has died.
-#include <catch2/catch.hpp>
 #include <chrono>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/transfer_stage.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
 // How transfers start, join, are refused and end. The cases show a mover's work by its record only.
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <fstream>
 #include <sstream>
 
 #include "lvmd/transfers/record/record_files.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/transfer_stage.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,6 @@
 // Workers that are slow or stuck, or have ended.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 

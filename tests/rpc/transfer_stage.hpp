@@ -1,13 +1,13 @@
 // A node with volumes whose transfers proceed as the case decides.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "lvmd/transfers/record/record.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
 #include "tests/rpc/transfer_requests.hpp"

@@ -2,12 +2,12 @@
 // program executes itself.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/mount_stage.hpp"
 
 namespace lvmd::system_tests {

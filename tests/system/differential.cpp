@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <thread>
 
 #include "lvmd/report/report_reader.hpp"
 #include "lvmd/state/vg_reader.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::system_tests {
 namespace {

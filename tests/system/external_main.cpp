@@ -1,8 +1,8 @@
 // The contract tests on the external backend: each LVM command that lvmd needs is a run of the lvm
 // program, by a prefix that leaves a trace.
-#include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/catch_runner/run_cases.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/shell.hpp"

@@ -1,11 +1,11 @@
 // What cases about mounts stand on: volumes of the VM's thin class that are mounted and unmounted.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
 #include "tests/system/shell.hpp"

@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <fstream>
 #include <sstream>
 #include <utility>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/shell.hpp"
 #include "tests/system/stage.hpp"
 

@@ -3,11 +3,12 @@
 #include <sys/wait.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstdio>
 #include <fstream>
 #include <iterator>
 #include <thread>
+
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::system_tests {
 

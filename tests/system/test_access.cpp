@@ -1,9 +1,8 @@
 // Groups that LVM doesn't let this host use, or lets it use in a way of its own.
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
-
 #include "lvmd/state/vg_reader.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/differential.hpp"
 #include "tests/system/loop_group.hpp"
 #include "tests/system/lvmlocal.hpp"

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <map>
 #include <random>
@@ -13,6 +12,7 @@
 
 #include "lvmd/lvm/lvm_session.hpp"
 #include "lvmd/model/available.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/loop_group.hpp"
 #include "tests/system/served_group.hpp"
 #include "tests/system/shell.hpp"

@@ -1,5 +1,4 @@
-#include <catch2/catch.hpp>
-
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/shell.hpp"
 #include "tests/system/stage.hpp"
 

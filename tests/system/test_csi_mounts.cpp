@@ -1,9 +1,9 @@
 // The mounts of CSI volumes on real volumes. This program executes the mounter's jobs itself.
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/csi_stage.hpp"
 #include "tests/system/shell.hpp"
 

@@ -1,8 +1,8 @@
 // The end of mounts of CSI volumes. This program executes the mounter's jobs itself.
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/csi_stage.hpp"
 #include "tests/system/shell.hpp"
 

@@ -2,10 +2,10 @@
 // LVM heals.
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/served_group.hpp"
 #include "tests/system/shell.hpp"

@@ -2,11 +2,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <functional>
 #include <thread>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/crowd.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/shell.hpp"

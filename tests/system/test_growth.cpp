@@ -1,9 +1,9 @@
 // GrowFileSystem on real volumes.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdint>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/mount_stage.hpp"
 #include "tests/system/shell.hpp"

@@ -1,11 +1,11 @@
 // LVM commits a new thin volume before its pool has it: the message to the pool waits in LVM's
 // metadata. Who dies in between leaves a volume that no command can activate. Who dies later,
 // before the kernel uses the table, leaves a device that udev never makes a link to.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/shell.hpp"
 #include "tests/system/stage.hpp"

@@ -4,13 +4,13 @@
 #include <signal.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <functional>
 #include <thread>
 
 #include "lvmd/base/unique_fd.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
 #include "tests/system/shell.hpp"

@@ -3,13 +3,13 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <random>
 
 #include "lvmd/base/unique_fd.hpp"
 #include "lvmd/metadata/device_scan.hpp"
 #include "lvmd/state/pool_monitoring.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/differential.hpp"
 #include "tests/system/loop_group.hpp"
 #include "tests/system/shell.hpp"

@@ -1,7 +1,7 @@
 // The host's configuration of LVM, lvm.conf(5), and the settings of lvmd.
-#include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/lvmlocal.hpp"
 #include "tests/system/shell.hpp"

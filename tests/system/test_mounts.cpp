@@ -1,9 +1,9 @@
 // MountService on real volumes, seen by the whole host.
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/mount_stage.hpp"
 #include "tests/system/shell.hpp"

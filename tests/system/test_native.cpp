@@ -1,8 +1,7 @@
 // No LVM program runs for a call, and nothing is polled: the claims lvmd is built on.
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
-
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/shell.hpp"
 #include "tests/system/stage.hpp"

@@ -1,6 +1,6 @@
 // lvmd.yaml is changed while lvmd runs.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/served_group.hpp"
 #include "tests/system/shell.hpp"

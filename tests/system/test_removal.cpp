@@ -1,9 +1,9 @@
 // A removal takes one volume, on real LVM: what needs the volume keeps it, and nothing else goes.
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <thread>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
 #include "tests/system/shell.hpp"

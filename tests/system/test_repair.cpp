@@ -1,8 +1,8 @@
 // What a worker does at its start about volumes that are not as they were made.
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <thread>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/served_group.hpp"
 #include "tests/system/shell.hpp"

@@ -1,12 +1,12 @@
 // Children die, lvmd restarts, groups come and go: callers notice as little as can be.
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/shell.hpp"
 #include "tests/system/stage.hpp"

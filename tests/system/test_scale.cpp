@@ -1,10 +1,10 @@
 // A thousand volumes, read from the disks and from LVM's report.
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <fstream>
 #include <sstream>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/system/differential.hpp"
 #include "tests/system/loop_group.hpp"
 #include "tests/system/shell.hpp"

@@ -3,11 +3,11 @@
 #include <fcntl.h>
 #include <signal.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <thread>
 
 #include "lvmd/base/unique_fd.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
 #include "tests/system/served_group.hpp"

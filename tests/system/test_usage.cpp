@@ -2,12 +2,12 @@
 #include <signal.h>
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdint>
 #include <string>
 #include <thread>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
 #include "tests/system/mount_stage.hpp"

@@ -1,7 +1,7 @@
 // What a volume is on the disk and in the kernel, beyond what the protocol shows.
-#include <catch2/catch.hpp>
 #include <thread>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
 #include "tests/system/shell.hpp"

@@ -1,4 +1,4 @@
-"""Makes programs that use Catch2 (2.13) files of pytest. Each test case of a program is an item.
+"""Makes programs that use Catch2 (2 or 3) files of pytest. Each test case of a program is an item.
 
 A program runs once, for all its items that pytest selects. A program of the install tree runs in
 the test VM, any other program runs on this host.
@@ -32,10 +32,13 @@ class Program(pytest.File):
     cases: dict[str, Case] | None = None
 
     def collect(self) -> Iterator[pytest.Item]:
-        # Catch2 2.13 exits with the number of test cases.
-        listed = subprocess.run([self.path, "--list-test-names-only", *self._selection()], cwd=ROOT,
-                                capture_output=True, text=True, check=False)
-        self.names = listed.stdout.splitlines()
+        # Catch2 3 refuses the first form. Catch2 2 exits with the number of test cases.
+        for options in (["--list-test-names-only"], ["--list-tests", "--verbosity", "quiet"]):
+            listed = subprocess.run([self.path, *options, *self._selection()],
+                                    cwd=ROOT, capture_output=True, text=True, check=False)
+            self.names = listed.stdout.splitlines()
+            if self.names:
+                break
         if not self.names:
             raise self.CollectError(f"{self.path} lists no test case: {listed.stderr}")
         for name in self.names:

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 
 #include "lvmd/base/clock.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::MonotonicTime;
 

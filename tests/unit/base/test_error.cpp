@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <cerrno>
 #include <utility>
 
 #include "lvmd/base/error.hpp"
 #include "lvmd/base/result.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::Error;

@@ -1,12 +1,12 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/base/files.hpp"
 #include "lvmd/base/unique_fd.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 

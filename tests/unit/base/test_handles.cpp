@@ -1,11 +1,11 @@
 #include <fcntl.h>
 
-#include <catch2/catch.hpp>
 #include <type_traits>
 #include <utility>
 
 #include "lvmd/base/unique_c.hpp"
 #include "lvmd/base/unique_fd.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::UniqueFd;
 

@@ -2,13 +2,13 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstddef>
 #include <fstream>
 #include <memory>
 #include <vector>
 
 #include "lvmd/base/heap.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace {
 

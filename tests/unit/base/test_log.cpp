@@ -1,7 +1,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -9,6 +8,7 @@
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/unique_c.hpp"
 #include "lvmd/base/unique_fd.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace {
 

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <optional>
 
 #include "lvmd/base/parse_number.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::parse_number;
 

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "lvmd/base/process.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstddef>
 #include <string>
 #include <vector>
 
 #include "lvmd/base/run_program.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 

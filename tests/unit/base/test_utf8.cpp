@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/base/utf8.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::character_size;
 using lvmd::whole_characters;

@@ -1,12 +1,12 @@
 // Functions that parse a configuration text in a test.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "lvmd/config/config_file.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::config {
 

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/config/command_argument.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::config;
 

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/config/nearest_key.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::config::nearest_key;
 

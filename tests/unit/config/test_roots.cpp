@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/config/parsing.hpp"
 
 using namespace lvmd::config;

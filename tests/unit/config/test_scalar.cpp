@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <cmath>
 #include <cstdint>
 #include <limits>
 #include <string>
 
 #include "lvmd/config/scalar.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::config;
 

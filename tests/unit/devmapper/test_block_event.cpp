@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <cstring>
 #include <string>
 
 #include "lvmd/devmapper/block_event.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::devmapper;
 using namespace std::string_literals;

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/devmapper/device_name.hpp"
 #include "lvmd/model/mapped_name.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::devmapper;
 using lvmd::model::mapped_uuid;

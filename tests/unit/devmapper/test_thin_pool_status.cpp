@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/devmapper/target_status.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::devmapper;

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/http/http_answer.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::http;
 

@@ -2,13 +2,13 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <string>
 #include <thread>
 
 #include "internal/control.pb.h"
 #include "internal/worker.pb.h"
 #include "lvmd/ipc/channel.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::UniqueFd;

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/ipc/kubelet.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using model::KubeletTarget;

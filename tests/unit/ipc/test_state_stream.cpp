@@ -1,11 +1,11 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <initializer_list>
 #include <random>
 #include <string>
 
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/state_stream.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::ipc::StateReader;

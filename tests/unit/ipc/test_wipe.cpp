@@ -1,10 +1,10 @@
 #include <google/protobuf/descriptor.h>
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/ipc/wipe.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 

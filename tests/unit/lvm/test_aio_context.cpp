@@ -1,8 +1,7 @@
 #include <linux/aio_abi.h>
 
-#include <catch2/catch.hpp>
-
 #include "lvmd/lvm/aio_context.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 extern "C" {
 int io_setup(int events, aio_context_t* context);

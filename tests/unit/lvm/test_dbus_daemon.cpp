@@ -2,13 +2,13 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <string>
 #include <string_view>
 
 #include "lvmd/lvm/dbus_daemon.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 TEST_CASE("lvmdbusd can be notified if one folder has the policy for its name [P-RUN-25]",
           "[lvm]") {

@@ -1,11 +1,11 @@
 #include <dirent.h>
 
-#include <catch2/catch.hpp>
 #include <cstdlib>
 #include <string>
 #include <vector>
 
 #include "lvmd/lvm/device_search.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::lvm::OnlyDevicesFound;
 using Names = std::vector<std::string>;

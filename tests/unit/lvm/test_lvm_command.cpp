@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/lvm/lvm_command.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::lvm::kMaxArguments;

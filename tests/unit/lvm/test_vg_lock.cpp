@@ -3,11 +3,11 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 
 #include "lvmd/lvm/vg_lock.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace {
 

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/metadata/crc.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::metadata;
 

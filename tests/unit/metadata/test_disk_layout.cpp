@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <functional>
 #include <string>
 
 #include "lvmd/metadata/disk_layout.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/pv_image.hpp"
 #include "tests/unit/metadata/sample_text.hpp"
 

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/metadata/group_parser.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/sample_text.hpp"
 
 using namespace lvmd;

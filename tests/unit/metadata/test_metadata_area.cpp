@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/metadata/metadata_area.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/pv_image.hpp"
 #include "tests/unit/metadata/sample_text.hpp"
 

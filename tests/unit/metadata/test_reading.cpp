@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/metadata/reading.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/pv_image.hpp"
 #include "tests/unit/metadata/sample_text.hpp"
 

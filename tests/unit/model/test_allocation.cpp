@@ -1,10 +1,10 @@
 // tests/system/test_capacity.cpp compares the bounds with lvcreate.
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <utility>
 #include <vector>
 
 #include "lvmd/model/allocation.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 

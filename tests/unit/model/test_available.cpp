@@ -1,11 +1,11 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <limits>
 #include <string>
 #include <vector>
 
 #include "lvmd/model/available.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 using lvmd::Code;

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/model/mapped_name.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 

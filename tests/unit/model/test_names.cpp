@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/model/names.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 using lvmd::Code;

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/model/names.hpp"
 #include "lvmd/model/ownership.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 using Tags = std::vector<std::string>;

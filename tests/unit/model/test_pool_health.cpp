@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/model/available.hpp"
 #include "lvmd/model/pool_health.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 using lvmd::Code;

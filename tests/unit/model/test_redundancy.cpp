@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/model/redundancy.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <limits>
 
 #include "lvmd/model/units.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <cstdint>
 
 #include "lvmd/model/volume_group.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/probe/blankness.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/probe/image.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <fstream>
 #include <string>
 
 #include "lvmd/probe/blankness.hpp"
 #include "lvmd/probe/make_filesystem.hpp"
 #include "lvmd/probe/signatures.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/probe/image.hpp"
 
 using namespace lvmd;

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/probe/blankness.hpp"
 #include "lvmd/probe/signatures.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/probe/image.hpp"
 
 using namespace lvmd;

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <vector>
 
 #include "lvmd.pb.h"
 #include "lvmd/server/broadcast.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::server;

@@ -1,8 +1,7 @@
-#include <catch2/catch.hpp>
-
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"
 #include "lvmd/server/error_details.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::server;

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "lvmd/base/unique_fd.hpp"
 #include "lvmd/server/incomplete_requests.hpp"
 #include "lvmd/server/request_frames.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::server;

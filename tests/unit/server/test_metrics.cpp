@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/server/metrics.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/server/metrics_text.hpp"
 
 using namespace lvmd;

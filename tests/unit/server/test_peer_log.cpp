@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <utility>
 #include <vector>
 
 #include "lvmd/server/peer_log.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::server;

@@ -3,10 +3,10 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 
 #include "lvmd/server/peer_check.hpp"
 #include "lvmd/server/peer_table.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::server;

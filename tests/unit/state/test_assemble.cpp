@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/metadata/group_parser.hpp"
 #include "lvmd/metadata/partial.hpp"
 #include "lvmd/state/assemble.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/sample_text.hpp"
 
 using namespace lvmd;

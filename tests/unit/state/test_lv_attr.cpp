@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <initializer_list>
 
 #include "lvmd/state/lv_attr.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::metadata;

@@ -1,12 +1,12 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 
 #include "lvmd/base/unique_fd.hpp"
 #include "lvmd/state/pool_monitoring.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/pv_image.hpp"
 
 using namespace lvmd;

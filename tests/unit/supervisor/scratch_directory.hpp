@@ -3,12 +3,13 @@
 
 #include <stdlib.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <string>
 #include <string_view>
 #include <system_error>
+
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::supervisor {
 

@@ -1,11 +1,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/supervisor/child.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 
 using namespace lvmd;

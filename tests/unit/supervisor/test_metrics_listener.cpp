@@ -2,9 +2,8 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include <catch2/catch.hpp>
-
 #include "lvmd/supervisor/metrics_listener.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 
 using namespace lvmd;

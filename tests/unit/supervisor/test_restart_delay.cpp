@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/supervisor/restart_delay.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::supervisor::RestartDelay;
 using namespace std::chrono_literals;

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <sstream>
 #include <string>
 #include <vector>
 
 #include "csi/app/options.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::controller;

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <string>
 
 #include "csi/app/pages.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/fake_objects.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 

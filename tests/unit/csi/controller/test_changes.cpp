@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "csi/controller/changes.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/fake_objects.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "csi/controller/desired_object.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 
 using namespace lvmd;

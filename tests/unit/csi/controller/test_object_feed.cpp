@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 
 #include "csi/controller/object_feed.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 
 using namespace lvmd;

@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "csi/controller/driver.hpp"
 #include "csi/controller/parameters.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::controller;

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "csi/controller/placement.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "csi/controller/progress.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,6 @@
 // The API server in memory behaves as a real one.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/object_store/store_contract.hpp"
 #include "tests/unit/csi/controller/fake_objects.hpp"
 

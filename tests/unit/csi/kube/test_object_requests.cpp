@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
 #include "csi/kube/object_requests.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -8,6 +7,7 @@
 #include <vector>
 
 #include "csi/lifecycle/derive.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/lifecycle/all_values.hpp"
 
 namespace lvmd::lifecycle::test {

@@ -1,10 +1,10 @@
 #include <array>
-#include <catch2/catch.hpp>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "csi/lifecycle/passage.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/lifecycle/all_values.hpp"
 
 namespace lvmd::lifecycle::test {

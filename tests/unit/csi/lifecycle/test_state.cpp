@@ -1,10 +1,10 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "csi/lifecycle/state.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::lifecycle::test {
 

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -9,6 +8,7 @@
 #include <vector>
 
 #include "csi/lifecycle/transition.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/lifecycle/all_values.hpp"
 
 namespace lvmd::lifecycle::test {

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "lvmd/csi/volume_health.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 

@@ -3,12 +3,12 @@
 #include <sys/wait.h>
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <fstream>
 #include <utility>
 #include <vector>
 
 #include "lvmd/mounts/launcher/mounters.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts;

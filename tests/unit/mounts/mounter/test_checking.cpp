@@ -1,12 +1,12 @@
 #include <fcntl.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/mounts/mounter/checking.hpp"
 #include "lvmd/mounts/mounter/ext4.hpp"
 #include "lvmd/probe/make_filesystem.hpp"
 #include "lvmd/probe/run_program.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/probe/image.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
 #include <sys/stat.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/mounts/mounter/directory.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 
 using namespace lvmd;

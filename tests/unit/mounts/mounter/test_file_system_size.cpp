@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <cstdint>
 
 #include "lvmd/mounts/mounter/ext4.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts::mounter;

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 
 using namespace lvmd;

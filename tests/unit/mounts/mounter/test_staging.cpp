@@ -2,7 +2,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
@@ -10,6 +9,7 @@
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
 #include "lvmd/mounts/mounter/staging.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 
 using namespace lvmd;

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/mounts/mounter/unmounting.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <filesystem>
 
 #include "lvmd/mounts/mounter/file_system_errors.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
 #include "lvmd/mounts/mounter/usage.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <string>
 #include <vector>
 
 #include "lvmd/mounts/service/call_failures.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts;

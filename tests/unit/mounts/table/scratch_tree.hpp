@@ -3,11 +3,12 @@
 
 #include <stdlib.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <string>
 #include <system_error>
+
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::mounts {
 

@@ -2,12 +2,12 @@
 #include <sys/sysmacros.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 #include <vector>
 
 #include "lvmd/mounts/table/file_users.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 
 using namespace lvmd;

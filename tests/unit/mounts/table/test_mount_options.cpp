@@ -1,10 +1,10 @@
 #include <sys/mount.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/mounts/table/mount_options.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::mounts;
 

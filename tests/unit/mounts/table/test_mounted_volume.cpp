@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/mounts/table/mounted_volume.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/mounts/table/scratch_tree.hpp"
 
 using namespace lvmd;

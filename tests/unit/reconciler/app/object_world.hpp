@@ -1,13 +1,13 @@
 // One object, its store and lvmd in memory, for the cases of a reconciliation.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "reconciler/app/reconciliation.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/fake_store.hpp"
 
 namespace lvmd::reconciler::test {

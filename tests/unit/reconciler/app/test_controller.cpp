@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <future>
 #include <map>
@@ -16,6 +15,7 @@
 #include "reconciler/app/options.hpp"
 #include "reconciler/app/work_queue.hpp"
 #include "reconciler/model/backoff.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::reconciler;
 using std::chrono::milliseconds;

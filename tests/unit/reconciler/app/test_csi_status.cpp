@@ -1,7 +1,7 @@
 // The CSI status beside the steps of a reconciliation.
-#include <catch2/catch.hpp>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/app/object_world.hpp"
 
 using namespace lvmd;

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "reconciler/app/metrics.hpp"
 #include "reconciler/app/object_tracker.hpp"
 #include "reconciler/app/pages.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;

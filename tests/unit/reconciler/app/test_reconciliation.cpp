@@ -1,10 +1,10 @@
 // The reconciliation of one object: creation, growth, removal, owner and events.
-#include <catch2/catch.hpp>
 #include <set>
 #include <string>
 
 #include "lvmd/base/reason.hpp"
 #include "reconciler/app/reconciliation.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/app/object_world.hpp"
 
 using namespace lvmd;

@@ -1,9 +1,9 @@
 // The reconciliation of one object when lvmd or the store fails, and when it must stop.
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "reconciler/app/reconciliation.hpp"
 #include "reconciler/model/reason.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/app/object_world.hpp"
 
 using namespace lvmd;

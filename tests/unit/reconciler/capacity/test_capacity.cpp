@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <nlohmann/json.hpp>
 #include <thread>
 
 #include "reconciler/capacity/capacity_reporter.hpp"
 #include "reconciler/kube/node_capacity.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/fake_store.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
 // The CSI status of an object, from what the object and lvmd say.
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "csi/lifecycle/state.hpp"
 #include "reconciler/csi/csi_change.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::reconciler;
 namespace lifecycle = lvmd::lifecycle;

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "reconciler/csi/use_table.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::reconciler;
 

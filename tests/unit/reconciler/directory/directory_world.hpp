@@ -1,7 +1,6 @@
 // A directory store on temporary directories, with a clock that the test moves.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -11,6 +10,7 @@
 #include <string>
 
 #include "reconciler/directory/directory_store.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::reconciler::test {
 

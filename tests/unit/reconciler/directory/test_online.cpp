@@ -1,5 +1,4 @@
 // Online snapshots in the directory store: what the manifests say, and what is remembered.
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -7,6 +6,7 @@
 #include "reconciler/directory/directory_store.hpp"
 #include "reconciler/directory/record.hpp"
 #include "reconciler/directory/status_file.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/directory/directory_world.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,5 @@
 #include <sys/sysmacros.h>
 
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <string>
 
@@ -8,6 +7,7 @@
 #include "reconciler/directory/status_file.hpp"
 #include "reconciler/directory/yaml_text.hpp"
 #include "reconciler/model/uuid.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;

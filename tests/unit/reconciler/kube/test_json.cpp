@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 #include <malloc.h>
 
-#include <catch2/catch.hpp>
 #include <cstddef>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -12,6 +11,7 @@
 #include "reconciler/kube/patch_json.hpp"
 #include "reconciler/kube/volume_handler.hpp"
 #include "reconciler/kube/watch_event.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;

@@ -1,5 +1,4 @@
 // The objects behind an online snapshot as the API server has them, and status.snapshot.
-#include <catch2/catch.hpp>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -9,6 +8,7 @@
 #include "reconciler/kube/patch_json.hpp"
 #include "reconciler/kube/snapshot_json.hpp"
 #include "reconciler/kube/snapshot_status_json.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;

@@ -2,11 +2,11 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <catch2/catch.hpp>
 #include <chrono>
 
 #include "lvmd/base/unique_fd.hpp"
 #include "reconciler/kube/socket_options.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler::kube;

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 
 #include "reconciler/model/condition.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::reconciler;
 

@@ -1,6 +1,5 @@
 #include <array>
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -14,6 +13,7 @@
 #include "reconciler/model/uuid.hpp"
 #include "reconciler/orphans/orphan_detector.hpp"
 #include "reconciler/orphans/orphan_tracker.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/directory/directory_world.hpp"
 #include "tests/unit/reconciler/fake_store.hpp"
 

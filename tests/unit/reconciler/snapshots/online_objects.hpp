@@ -1,7 +1,6 @@
 // Objects, sources and transfers for the cases about online snapshots, and checks of steps.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -12,6 +11,7 @@
 
 #include "reconciler/app/plan.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::reconciler::test {
 

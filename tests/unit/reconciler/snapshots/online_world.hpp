@@ -2,7 +2,6 @@
 // world of fakes.
 #pragma once
 
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <optional>
 #include <stop_token>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "reconciler/app/reconciliation.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/fake_store.hpp"
 #include "tests/unit/reconciler/snapshots/fake_transfers.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"

@@ -1,8 +1,8 @@
 // A reconciliation of a snapshot that is stored, to the end of what is stored.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <string>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_world.hpp"
 
 using namespace lvmd;

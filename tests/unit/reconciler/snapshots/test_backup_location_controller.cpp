@@ -1,5 +1,4 @@
 // Storages are claimed, checked and told of.
-#include <catch2/catch.hpp>
 #include <condition_variable>
 #include <cstddef>
 #include <map>
@@ -8,6 +7,7 @@
 #include <vector>
 
 #include "reconciler/snapshots/backup_location_controller.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/fake_transfers.hpp"
 
 using namespace lvmd;

@@ -1,5 +1,4 @@
 // Whether a storage can be used: who finds out, when, and what the answer means.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -11,6 +10,7 @@
 #include "reconciler/kube/kube_api.hpp"
 #include "reconciler/model/reason.hpp"
 #include "reconciler/snapshots/location_check.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;

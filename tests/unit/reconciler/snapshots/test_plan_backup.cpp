@@ -1,10 +1,10 @@
 // plan() for the backup of an online snapshot, to the end of its volume. Each case names the branch
 // of performSnapshotBackup() that it is.
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "reconciler/app/plan.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
 // plan() for online snapshots: what is decided, and how the volume comes into being. Each case
 // names the branch of the flow that it is.
-#include <catch2/catch.hpp>
 #include <optional>
 
 #include "reconciler/app/plan.hpp"
 #include "reconciler/snapshots/online_snapshot.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
 using namespace lvmd;

@@ -1,7 +1,7 @@
 // plan() for an object of an online snapshot, or of a volume restored from one, that is to go.
-#include <catch2/catch.hpp>
 
 #include "reconciler/app/plan.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
 using namespace lvmd;

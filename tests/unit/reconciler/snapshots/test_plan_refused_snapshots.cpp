@@ -1,10 +1,10 @@
 // plan() for objects whose status.snapshot this reconciler can't act upon: online snapshots are
 // off, or another operator wrote it.
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "reconciler/app/plan.hpp"
 #include "reconciler/volumes/event.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 #include "tests/unit/reconciler/snapshots/online_world.hpp"
 

@@ -1,9 +1,9 @@
 // plan() for a volume that is restored, once it is there. Each case names the branch of
 // performSnapshotRestore() that it is.
-#include <catch2/catch.hpp>
 #include <optional>
 
 #include "reconciler/app/plan.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,5 @@
 // plan() after a transfer was refused, held up or cancelled, or has failed: what is told, and when
 // it is tried again.
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "reconciler/app/plan.hpp"
@@ -8,6 +7,7 @@
 #include "reconciler/model/text_limit.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "reconciler/volumes/failure.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
 using namespace lvmd;

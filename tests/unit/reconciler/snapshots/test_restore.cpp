@@ -1,9 +1,9 @@
 // A reconciliation of a volume that is restored from a stored snapshot.
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "reconciler/app/object_tracker.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_world.hpp"
 
 using namespace lvmd;

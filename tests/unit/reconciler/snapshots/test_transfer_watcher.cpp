@@ -1,8 +1,8 @@
 // The end of a transfer wakes its object.
-#include <catch2/catch.hpp>
 #include <future>
 
 #include "reconciler/snapshots/transfer_watcher.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/fake_transfers.hpp"
 
 using namespace lvmd::reconciler;

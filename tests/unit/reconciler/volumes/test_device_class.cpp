@@ -1,8 +1,8 @@
 // plan() for older objects, which name a volume group in the place of a device class.
-#include <catch2/catch.hpp>
 #include <variant>
 
 #include "reconciler/volumes/plan.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;

@@ -1,9 +1,9 @@
 // plan() for objects with a source: createLV()'s branch "Has Source LV? YES".
-#include <catch2/catch.hpp>
 #include <string>
 #include <variant>
 
 #include "reconciler/volumes/plan.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;

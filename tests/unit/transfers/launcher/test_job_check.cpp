@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 
 #include "lvmd/transfers/launcher/job_check.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/launcher/sample_job.hpp"
 

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -15,6 +14,7 @@
 #include "lvmd/transfers/launcher/mover_processes.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
 #include "lvmd/transfers/record/record_lock.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/launcher/reaping.hpp"
 #include "tests/unit/transfers/launcher/sample_job.hpp"

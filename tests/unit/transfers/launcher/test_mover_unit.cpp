@@ -1,10 +1,10 @@
 #include <linux/capability.h>
 
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <optional>
 
 #include "lvmd/transfers/launcher/mover_unit.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/launcher/sample_job.hpp"
 
 using namespace lvmd;

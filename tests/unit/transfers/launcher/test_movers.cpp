@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -12,6 +11,7 @@
 #include "lvmd/transfers/launcher/movers.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
 #include "lvmd/transfers/record/record_lock.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/launcher/sample_job.hpp"
 

@@ -1,10 +1,10 @@
 #include <sys/stat.h>
 
-#include <catch2/catch.hpp>
 #include <optional>
 
 #include "lvmd/transfers/launcher/restic_probe.hpp"
 #include "lvmd/transfers/launcher/restic_version.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/launcher/reaping.hpp"
 

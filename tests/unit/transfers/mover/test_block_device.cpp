@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <fstream>
@@ -6,6 +5,7 @@
 #include <string>
 
 #include "lvmd/transfers/mover/block_device.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 
 using namespace lvmd;

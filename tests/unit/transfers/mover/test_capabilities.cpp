@@ -1,8 +1,7 @@
 #include <linux/capability.h>
 
-#include <catch2/catch.hpp>
-
 #include "lvmd/transfers/mover/capabilities.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using lvmd::transfers::mover::capabilities_for;

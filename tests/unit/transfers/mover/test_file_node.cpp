@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/transfers/mover/file_node.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::transfers::mover;
 

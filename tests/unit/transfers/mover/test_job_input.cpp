@@ -2,11 +2,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/base/unique_fd.hpp"
 #include "lvmd/transfers/mover/job_input.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 
 using namespace lvmd;

@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/transfers/mover/record_writer.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 

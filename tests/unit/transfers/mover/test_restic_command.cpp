@@ -1,10 +1,10 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "lvmd/transfers/mover/restic_command.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "lvmd/transfers/mover/restic_errors.hpp"
 #include "lvmd/transfers/mover/step_result.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::transfers::mover;

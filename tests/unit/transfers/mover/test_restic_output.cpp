@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "lvmd/transfers/mover/restic_output.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::transfers::mover;

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/transfers/mover/restore_uuid.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::transfers::mover::uuid_of_restore;
 

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <cstdint>
 #include <string>
 
 #include "lvmd/transfers/mover/temporary_files.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 
 using namespace lvmd;

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/transfers/mover/volume_mount.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::transfers::mover;

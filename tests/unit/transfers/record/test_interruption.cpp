@@ -1,8 +1,7 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/transfers/record/interruption.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
 #include "lvmd/transfers/record/record_lock.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 

@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "lvmd/transfers/record/job.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 
 using namespace lvmd;

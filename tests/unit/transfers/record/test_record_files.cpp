@@ -1,11 +1,11 @@
 #include <sys/stat.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <iterator>
 #include <string>
 
 #include "lvmd/transfers/record/record_files.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 

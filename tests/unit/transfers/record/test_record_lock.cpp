@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/transfers/record/record_lock.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 
 using namespace lvmd;

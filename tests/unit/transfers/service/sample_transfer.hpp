@@ -6,7 +6,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <csignal>
 #include <filesystem>
 #include <string>
@@ -14,6 +13,7 @@
 
 #include "lvmd/transfers/record/record_files.hpp"
 #include "lvmd/transfers/record/record_lock.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::transfers {
 

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <optional>
 #include <vector>
 
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/transfers/service/supervisor_link.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::transfers;

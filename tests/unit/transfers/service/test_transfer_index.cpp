@@ -1,5 +1,4 @@
 #include <atomic>
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <condition_variable>
 #include <deque>
@@ -11,6 +10,7 @@
 #include <set>
 
 #include "lvmd/transfers/service/transfer_index.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/service/sample_transfer.hpp"
 
 using namespace lvmd;

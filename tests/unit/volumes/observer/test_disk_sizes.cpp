@@ -1,10 +1,10 @@
 #include <sys/sysmacros.h>
 
-#include <catch2/catch.hpp>
 #include <fstream>
 #include <string>
 
 #include "lvmd/volumes/observer/disk_sizes.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/pv_image.hpp"
 
 using lvmd::volumes::observer::DiskSizes;

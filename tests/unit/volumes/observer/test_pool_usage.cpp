@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/volumes/observer/pool_usage.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::volumes::observer;

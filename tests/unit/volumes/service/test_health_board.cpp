@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <map>
 #include <set>
 
 #include "lvmd/volumes/service/health_board.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 
 using namespace lvmd;

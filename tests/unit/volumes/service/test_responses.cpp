@@ -1,8 +1,7 @@
 #include <grpcpp/support/slice.h>
 
-#include <catch2/catch.hpp>
-
 #include "lvmd/volumes/service/responses.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 
 using namespace lvmd;

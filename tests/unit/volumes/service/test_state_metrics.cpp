@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/volumes/service/state_metrics.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/server/metrics_text.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 

@@ -1,4 +1,3 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <utility>
 #include <vector>
@@ -6,6 +5,7 @@
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/service/volume_by_handle.hpp"
 #include "lvmd/volumes/service/volume_device.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 
 using namespace lvmd;

@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <future>
 
 #include "lvmd/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/volumes/service/worker_client.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 
 using namespace lvmd;

@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/volumes/worker/intent.hpp"
 #include "sample_group.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::volumes::worker::Intent;

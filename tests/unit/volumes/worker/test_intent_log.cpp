@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 
 #include "lvmd/base/state_directory.hpp"
 #include "lvmd/volumes/worker/intent_log.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::volumes::worker::Intent;
 using lvmd::volumes::worker::IntentLog;

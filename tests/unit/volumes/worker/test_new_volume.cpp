@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/volumes/worker/new_volume.hpp"
 #include "sample_group.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::volumes::worker::Intent;
 using lvmd::volumes::worker::next_step;

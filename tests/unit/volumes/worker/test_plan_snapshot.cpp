@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "sample_group.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::volumes::worker::plan_snapshot;

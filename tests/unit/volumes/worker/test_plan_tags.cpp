@@ -1,8 +1,7 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/base/reason.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "sample_group.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::volumes::worker::plan_create;

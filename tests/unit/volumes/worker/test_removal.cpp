@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/volumes/worker/removal.hpp"
 #include "sample_group.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
 using lvmd::volumes::worker::check_nothing_lost;

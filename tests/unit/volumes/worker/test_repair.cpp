@@ -1,12 +1,12 @@
 #include <unistd.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 
 #include "lvmd/volumes/worker/boot_mark.hpp"
 #include "lvmd/volumes/worker/repair.hpp"
 #include "sample_group.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using lvmd::volumes::worker::BootMark;
 using lvmd::volumes::worker::Finding;

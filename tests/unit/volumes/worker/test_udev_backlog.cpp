@@ -1,10 +1,10 @@
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "lvmd/volumes/worker/udev_backlog.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::volumes::worker;
 using std::chrono_literals::operator""s;

@@ -1,11 +1,11 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <string>
 
 #include "lvmd/volumes/worker/volume_node.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 
 using namespace lvmd::volumes::worker;
