@@ -2,7 +2,7 @@
 a kernel hangs under KVM.
 
 The test boots the VM's kernel under KVM up to its first process. That takes a second where KVM
-works, and PROBE_SECONDS where it does not. The result is cached until the host, QEMU or the kernel
+works, and PROBE_SECONDS where it does not. The result is cached until the host boots again or QEMU
 changes.
 """
 
@@ -26,7 +26,7 @@ def choose_accelerator(cache: Path, image: Path, report: Report) -> str:
     if not os.access("/dev/kvm", os.R_OK | os.W_OK):
         return "tcg"
     boot = Path("/proc/sys/kernel/random/boot_id").read_text()
-    key = digest(boot, version(), image.name, Path(__file__))
+    key = digest(boot, version(), Path(__file__))
     probe = entry(cache, "accelerator", key, lambda place: _probe(place, image, report))
     return (probe / "name").read_text()
 

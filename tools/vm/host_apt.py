@@ -12,15 +12,19 @@ def settings() -> str:
 
 
 def sources(suite: str) -> str:
-    """The sources of this Debian release, as lines of sources.list; empty if there is none."""
+    """The sources of a Debian release, as lines of sources.list. If the host has none of that release,
+    takes it from the host's main mirror. Empty if the host has no Debian source."""
     wanted = "$(ORIGIN) $(CODENAME) deb $(REPO_URI) $(RELEASE) $(COMPONENT)"
     lines: list[str] = []
+    mirrors: list[str] = []
     targets = _output("apt-get", "indextargets", "--format", wanted, "Created-By: Packages")
     for target in targets.splitlines():
         origin, codename, source = target.split(" ", 2)
+        if origin == "Debian" and "-" not in codename:
+            mirrors.append(f"deb {source.split()[1]} {suite} main")
         if origin == "Debian" and codename.split("-")[0] == suite and source not in lines:
             lines.append(source)
-    return "".join(line + "\n" for line in lines)
+    return "".join(line + "\n" for line in lines or mirrors[:1])
 
 
 def _output(*command: str) -> str:

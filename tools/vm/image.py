@@ -16,7 +16,6 @@ from .entry import BuildError, digest, entry
 from .progress import Report
 from .variant import Variant
 
-SUITE = "bookworm"
 HERE = Path(__file__).parent
 PACKAGES = HERE / "packages.txt"
 UPLOADS = {
@@ -43,13 +42,13 @@ PRODUCTS = ("kernel", "initrd", "root.qcow2")
 def image_key(variant: Variant) -> str:
     """Depends on all inputs of the image, except the source of the downloads."""
     uploads = [part for source, target in UPLOADS.items() for part in (source, target)]
-    return digest(SUITE, " ".join(RECIPE), " ".join(packages(variant)), *uploads)
+    return digest(repr(variant.host), " ".join(RECIPE), " ".join(packages(variant)), *uploads)
 
 
 def ensure_image(cache: Path, report: Report, variant: Variant) -> Path:
     """A directory with `kernel`, `initrd`, `root.qcow2` and the file of `image_id`."""
     return entry(cache, variant.kind("image"), image_key(variant),
-                 lambda directory: _build(directory, report, packages(variant)))
+                 lambda directory: _build(directory, report, variant))
 
 
 def image_id(image: Path) -> str:
@@ -59,10 +58,10 @@ def image_id(image: Path) -> str:
 
 def packages(variant: Variant) -> list[str]:
     lines = (line.split("#")[0].strip() for line in PACKAGES.read_text().splitlines())
-    return [*(line for line in lines if line), *variant.packages]
+    return [*(line for line in lines if line), *variant.host.packages, *variant.packages]
 
 
-def _command(directory: Path, settings: Path, included: list[str], from_stdin: bool) -> list[str]:
+def _command(directory: Path, settings: Path, variant: Variant, from_stdin: bool) -> list[str]:
     uploads = [
         f"--customize-hook=upload {shlex.quote(str(source))} {target}"
         for source, target in UPLOADS.items()
@@ -73,8 +72,10 @@ def _command(directory: Path, settings: Path, included: list[str], from_stdin: b
     ]
     mode = "root" if os.geteuid() == 0 else "unshare"
     return [
-        *("mmdebstrap", f"--mode={mode}", f"--aptopt={settings}", *uploads, *RECIPE, *downloads),
-        *("--include=" + ",".join(included), SUITE, "-", *(["-"] if from_stdin else [])),
+        "mmdebstrap", f"--mode={mode}", f"--aptopt={settings}", *uploads,
+        f"--customize-hook={variant.host.customization or 'true'}", *RECIPE, *downloads,
+        "--include=" + ",".join(packages(variant)), variant.host.suite, "-",
+        *(["-"] if from_stdin else []),
     ]
 
 
@@ -92,15 +93,15 @@ def _enclosed(command: list[str]) -> list[str]:
     return ["setpriv", "--pdeathsig", "KILL", *command]
 
 
-def _build(directory: Path, report: Report, included: list[str]) -> None:
+def _build(directory: Path, report: Report, variant: Variant) -> None:
     report("building the Debian root (packages are downloaded; about two minutes)")
     settings = directory / "apt.conf"
     settings.write_text(host_apt.settings())
-    sources = host_apt.sources(SUITE)
+    sources = "".join(host_apt.sources(suite) for suite in variant.host.suites)
     # In a user namespace another user id makes the root. It may have no access to this directory.
     environment = os.environ | ({"TMPDIR": str(directory)} if os.geteuid() == 0 else {})
     process = subprocess.Popen(
-        _enclosed(_command(directory, settings, included, bool(sources))), stdin=subprocess.PIPE,
+        _enclosed(_command(directory, settings, variant, bool(sources))), stdin=subprocess.PIPE,
         env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
         errors="replace",
     )

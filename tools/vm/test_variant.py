@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 from .entry import digest
+from .hosts import HOSTS
 from .variant import Variant
 
 
@@ -23,8 +24,10 @@ class VariantTest(unittest.TestCase):
         return digest(*Variant(**fields).parts())  # type: ignore[arg-type]
 
     def test_entries_of_a_variant_are_not_those_of_the_plain_vm(self) -> None:
-        self.assertEqual(Variant().kind("image"), "image")
-        self.assertFalse(Variant(name="more").kind("image").startswith("image-"))
+        kinds = [Variant(name=name, host=host).kind("image") + "-"
+                 for name in ("", "more") for host in HOSTS.values()]
+        for kind in kinds:
+            self.assertEqual([other for other in kinds if other.startswith(kind)], [kind])
 
     def test_files_get_their_place_and_keep_their_mode(self) -> None:
         tree = self.folder / "tree"

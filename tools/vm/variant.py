@@ -5,6 +5,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from . import hosts
+
 
 @dataclass(frozen=True)
 class Variant:
@@ -17,10 +19,11 @@ class Variant:
     preparation: str = ""
     """Commands for bash that run after the boot, with the files there, and before the state is
     saved."""
+    host: hosts.Host = field(default_factory=hosts.selected)
 
     def kind(self, what: str) -> str:
         """The kind of its entries in the cache."""
-        return f"{self.name}-{what}" if self.name else what
+        return "-".join(filter(None, (self.host.name, self.name, what)))
 
     def parts(self) -> list[str | Path]:
         """What its snapshot's key depends on. Its packages are part of the image."""
