@@ -30,6 +30,10 @@ void declare(CLI::App& app, Options& options, std::string& log_level) {
   app.add_option("--driver-name", options.controller.driver.name, "the name of the CSI driver")
       ->type_name("NAME")
       ->capture_default_str();
+  app.add_option("--extra-mount-option", options.controller.driver.extra_mount_options,
+                 "accept this mount option, which csi.extra-mount-options permits on the nodes; "
+                 "may be repeated")
+      ->type_name("NAME[=VALUE]");
   app.add_flag("--attach-required", options.controller.attach_required,
                "serve the attacher; the CSIDriver object must have attachRequired: true");
   app.add_option("--listen-address", options.listen_address,

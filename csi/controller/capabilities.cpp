@@ -16,8 +16,6 @@ namespace {
 
 using Mode = api::VolumeCapability::AccessMode;
 
-constexpr std::string_view kDefaultFileSystem = "ext4";
-
 constexpr std::array kModes{Mode::SINGLE_NODE_WRITER, Mode::SINGLE_NODE_READER_ONLY,
                             Mode::SINGLE_NODE_SINGLE_WRITER, Mode::SINGLE_NODE_MULTI_WRITER};
 
@@ -32,8 +30,8 @@ Status check_mode(const api::VolumeCapability& capability) {
       .about("volume_capability.access_mode", name);
 }
 
-Status check_mount(const api::VolumeCapability::MountVolume& mount) {
-  const std::string& type = mount.fs_type();
+Status check_mount(const api::VolumeCapability::MountVolume& mount, const Driver& driver) {
+  const std::string type = model::driver_of(mount.fs_type());
   if (!type.empty() && std::ranges::count(model::kFileSystems, type) == 0)
     return fail(Code::kInvalidArgument,
                 "volume_capability.mount.fs_type \"{}\" is not supported: use {}", type,
@@ -41,26 +39,27 @@ Status check_mount(const api::VolumeCapability::MountVolume& mount) {
         .because(reason::kInvalidFileSystem)
         .about("volume_capability.mount.fs_type", type);
   const std::vector<std::string> flags{mount.mount_flags().begin(), mount.mount_flags().end()};
-  const auto options = model::parse_csi_options(flags, type.empty() ? kDefaultFileSystem : type);
+  const auto options = model::parse_csi_options(
+      flags, type.empty() ? model::kDefaultFileSystem : type, driver.extra_mount_options);
   if (!options) return std::unexpected(options.error());
   return {};
 }
 
 }  // namespace
 
-Status check_capability(const api::VolumeCapability& capability) {
+Status check_capability(const api::VolumeCapability& capability, const Driver& driver) {
   if (auto checked = check_mode(capability); !checked) return checked;
   if (capability.has_block()) return {};
-  if (capability.has_mount()) return check_mount(capability.mount());
+  if (capability.has_mount()) return check_mount(capability.mount(), driver);
   return fail(Code::kInvalidArgument, "volume_capability has neither block nor mount: set one");
 }
 
-Status check_capabilities(const Capabilities& capabilities) {
+Status check_capabilities(const Capabilities& capabilities, const Driver& driver) {
   if (capabilities.empty())
     return fail(Code::kInvalidArgument, "volume_capabilities is empty: at least one is required");
   const api::VolumeCapability* typed = nullptr;
   for (const api::VolumeCapability& capability : capabilities) {
-    if (auto checked = check_capability(capability); !checked) return checked;
+    if (auto checked = check_capability(capability, driver); !checked) return checked;
     if (capability.has_block() != capabilities[0].has_block())
       return fail(Code::kInvalidArgument,
                   "volume_capabilities has both block and mount: a volume is used as one of them");
@@ -73,6 +72,17 @@ Status check_capabilities(const Capabilities& capabilities) {
     typed = &capability;
   }
   return {};
+}
+
+std::int64_t minimum_size(const Capabilities& capabilities) {
+  std::int64_t mebibytes = 0;
+  for (const api::VolumeCapability& capability : capabilities) {
+    const std::string& type = capability.mount().fs_type();
+    if (type == "xfs") mebibytes = 300;
+    if (type == "btrfs") mebibytes = 200;
+    if (capability.has_mount()) mebibytes = std::max<std::int64_t>(mebibytes, 32);
+  }
+  return mebibytes * 1024 * 1024;
 }
 
 }  // namespace lvmd::controller

@@ -62,7 +62,7 @@ grpc::Status ControllerService::ControllerPublishVolume(
   return run(*context, about("ControllerPublishVolume", request->volume_id()),
              [&](const CallLimit&) -> Status {
                if (auto may = check_attach(options_); !may) return may;
-               return handle(*request, store_);
+               return handle(*request, store_, options_.driver);
              });
 }
 
@@ -79,8 +79,9 @@ grpc::Status ControllerService::ControllerUnpublishVolume(
 grpc::Status ControllerService::ValidateVolumeCapabilities(
     grpc::ServerContext* context, const api::ValidateVolumeCapabilitiesRequest* request,
     api::ValidateVolumeCapabilitiesResponse* response) {
-  return run(*context, quiet("ValidateVolumeCapabilities", request->volume_id()),
-             [&](const CallLimit&) { return handle(*request, *response, store_); });
+  return run(
+      *context, quiet("ValidateVolumeCapabilities", request->volume_id()),
+      [&](const CallLimit&) { return handle(*request, *response, store_, options_.driver); });
 }
 
 grpc::Status ControllerService::ListVolumes(grpc::ServerContext* context,

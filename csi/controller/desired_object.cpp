@@ -74,7 +74,7 @@ bool is_free_to_place(const VolumeRequest& request) {
 Result<Bytes> size_for(const VolumeRequest& request) {
   std::optional<Bytes> least;
   if (request.source) least = size_of(*request.source);
-  return wanted_size(request.range, least);
+  return wanted_size(request.range, least, request.minimum_size);
 }
 
 Status check_source(const VolumeRequest& request) {

@@ -43,6 +43,8 @@ struct VolumeRequest {
   std::optional<reconciler::LogicalVolume> source{};
   // As of permitted_nodes().
   std::optional<std::vector<std::string>> permitted{};
+  // In bytes, for a volume without a source.
+  std::int64_t minimum_size = 0;
 };
 
 // A CreateSnapshot request, after its fields were checked.

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "reconciler/model/logical_volume.hpp"
 
@@ -12,6 +13,8 @@ inline constexpr std::string_view kDefaultDriver = "topolvm.io";
 
 struct Driver {
   std::string name{kDefaultDriver};
+  // The nodes' csi.extra-mount-options.
+  std::vector<std::string> extra_mount_options{};
 
   // The API group of the driver's LogicalVolumes: topolvm.cybozu.com for the driver of that name,
   // otherwise topolvm.io.

@@ -20,7 +20,8 @@ namespace lvmd::controller {
                             api::ControllerExpandVolumeResponse& response, ObjectStore& store,
                             const CallLimit& limit);
 [[nodiscard]] Status handle(const api::ValidateVolumeCapabilitiesRequest& request,
-                            api::ValidateVolumeCapabilitiesResponse& response, ObjectStore& store);
+                            api::ValidateVolumeCapabilitiesResponse& response, ObjectStore& store,
+                            const Driver& driver);
 [[nodiscard]] Status handle(const api::GetCapacityRequest& request,
                             api::GetCapacityResponse& response, const ObjectStore& store,
                             const Driver& driver);
@@ -36,7 +37,8 @@ namespace lvmd::controller {
                             const ObjectStore& store);
 [[nodiscard]] Status handle(const api::ControllerGetVolumeHealthRequest& request,
                             api::ControllerGetVolumeHealthResponse& response, ObjectStore& store);
-[[nodiscard]] Status handle(const api::ControllerPublishVolumeRequest& request, ObjectStore& store);
+[[nodiscard]] Status handle(const api::ControllerPublishVolumeRequest& request, ObjectStore& store,
+                            const Driver& driver);
 [[nodiscard]] Status handle(const api::ControllerUnpublishVolumeRequest& request);
 
 // Snapshots (snapshot_requests.cpp).

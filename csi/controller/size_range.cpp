@@ -36,15 +36,16 @@ Result<SizeRange> parse_range(const api::CapacityRange& range) {
   return parsed;
 }
 
-Result<Bytes> wanted_size(const SizeRange& range, std::optional<Bytes> source) {
-  const std::int64_t least = source ? source->value : 0;
-  if (range.required != 0 && range.required < least)
-    return fail(Code::kOutOfRange,
-                "capacity_range.required_bytes {} is below the size of the source, {} bytes",
-                range.required, least)
-        .because(reason::kSmallerThanSource);
-  std::int64_t size = range.required != 0 ? range.required : least;
-  if (size == 0)
+Result<Bytes> wanted_size(const SizeRange& range, std::optional<Bytes> source,
+                          std::int64_t minimum) {
+  const std::int64_t least = source ? source->value : minimum;
+  if (range.limit != 0 && range.limit < least)
+    return fail(Code::kOutOfRange, "capacity_range.limit_bytes {} is below {}, {} bytes",
+                range.limit,
+                source ? "the size of the source" : "the minimum size of the file system", least)
+        .because(source ? reason::kSmallerThanSource : reason::kInvalidSize);
+  std::int64_t size = std::max(range.required, least);
+  if (range.required == 0 && !source)
     size = range.limit == 0 ? kDefaultSize : std::min(kDefaultSize, round_down(range.limit));
   if (size > kMaxSize)
     return fail(Code::kOutOfRange, "capacity_range.required_bytes {} is above the maximum, {}",

@@ -26,10 +26,11 @@ struct SizeRange {
 // InvalidArgument when a value is negative, or the limit is below the required size.
 [[nodiscard]] Result<SizeRange> parse_range(const api::CapacityRange& range);
 
-// The size to request for a volume: a multiple of reconciler::kBlockSize. `source` is the size of
-// the volume whose content it gets. OutOfRange when no such size is in the range, or the range does
-// not reach the size of the source.
+// The size to request for a volume: a multiple of reconciler::kBlockSize. A smaller required size
+// is raised to `source`, the size of the volume whose content it gets, or without a source to
+// `minimum`. OutOfRange when the limit permits no such size.
 [[nodiscard]] Result<reconciler::Bytes> wanted_size(const SizeRange& range,
-                                                    std::optional<reconciler::Bytes> source);
+                                                    std::optional<reconciler::Bytes> source,
+                                                    std::int64_t minimum = 0);
 
 }  // namespace lvmd::controller

@@ -29,7 +29,7 @@ Result<VolumeRequest> check(const api::CreateVolumeRequest& request, ObjectStore
                             const Driver& driver) {
   auto name = object_name(request.name(), "name");
   if (!name) return std::unexpected(std::move(name.error()));
-  if (auto checked = check_capabilities(request.volume_capabilities()); !checked)
+  if (auto checked = check_capabilities(request.volume_capabilities(), driver); !checked)
     return std::unexpected(std::move(checked.error()));
   if (!request.mutable_parameters().empty())
     return fail(Code::kInvalidArgument,
@@ -43,7 +43,8 @@ Result<VolumeRequest> check(const api::CreateVolumeRequest& request, ObjectStore
   VolumeRequest checked{.key = {.group = driver.group(), .name = std::move(*name)},
                         .range = *range,
                         .parameters = std::move(*parameters),
-                        .permitted = std::move(*permitted)};
+                        .permitted = std::move(*permitted),
+                        .minimum_size = minimum_size(request.volume_capabilities())};
   if (request.has_volume_content_source()) {
     auto source = find_source(request.volume_content_source(), store);
     if (!source) return std::unexpected(std::move(source.error()));
@@ -112,12 +113,13 @@ Status handle(const api::ControllerExpandVolumeRequest& request,
 }
 
 Status handle(const api::ValidateVolumeCapabilitiesRequest& request,
-              api::ValidateVolumeCapabilitiesResponse& response, ObjectStore& store) {
+              api::ValidateVolumeCapabilitiesResponse& response, ObjectStore& store,
+              const Driver& driver) {
   if (request.volume_capabilities().empty())
     return fail(Code::kInvalidArgument, "volume_capabilities is empty: at least one is required");
   const auto object = find_volume(store, request.volume_id());
   if (!object) return std::unexpected(object.error());
-  if (const Status checked = check_capabilities(request.volume_capabilities()); !checked) {
+  if (const Status checked = check_capabilities(request.volume_capabilities(), driver); !checked) {
     response.set_message(checked.error().message);
     return {};
   }
@@ -141,7 +143,7 @@ Status handle(const api::GetCapacityRequest& request, api::GetCapacityResponse& 
   }
   FreeCapacity free = free_capacity(node, store.nodes(), parameters->device_class);
   const auto& capabilities = request.volume_capabilities();
-  if (!capabilities.empty() && !check_capabilities(capabilities)) free = {};
+  if (!capabilities.empty() && !check_capabilities(capabilities, driver)) free = {};
   response.set_available_capacity(free.total);
   response.mutable_maximum_volume_size()->set_value(free.largest);
   return {};
@@ -190,12 +192,14 @@ Status handle(const api::ControllerGetVolumeHealthRequest& request,
   return {};
 }
 
-Status handle(const api::ControllerPublishVolumeRequest& request, ObjectStore& store) {
+Status handle(const api::ControllerPublishVolumeRequest& request, ObjectStore& store,
+              const Driver& driver) {
   if (request.node_id().empty())
     return fail(Code::kInvalidArgument, "node_id is empty").about("node_id", request.node_id());
   if (!request.has_volume_capability())
     return fail(Code::kInvalidArgument, "volume_capability is missing");
-  if (auto checked = check_capability(request.volume_capability()); !checked) return checked;
+  if (auto checked = check_capability(request.volume_capability(), driver); !checked)
+    return checked;
   const auto object = find_volume(store, request.volume_id());
   if (!object) return std::unexpected(object.error());
   const std::vector<StorageNode> nodes = store.nodes();

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstddef>
+#include <cstdlib>
 #include <cstring>
 #include <string_view>
 #include <system_error>
@@ -138,7 +139,11 @@ Failure cannot_start(const ProcessSpec& spec, std::string_view why) {
 }  // namespace
 
 std::vector<std::string> minimal_environment() {
-  return {"LC_ALL=C", "PATH=/usr/sbin:/usr/bin:/sbin:/bin"};
+  std::vector<std::string> variables{"LC_ALL=C", "PATH=/usr/sbin:/usr/bin:/sbin:/bin"};
+  // The lvm program must read the same configuration as the LVM library.
+  if (const char* const directory = std::getenv("LVM_SYSTEM_DIR"))  // NOLINT(concurrency-mt-unsafe)
+    variables.push_back(fmt::format("LVM_SYSTEM_DIR={}", directory));
+  return variables;
 }
 
 std::string describe(const ExitStatus& status) {

@@ -14,7 +14,7 @@
 
 namespace lvmd {
 
-// PATH with the system's directories, and LC_ALL=C.
+// PATH with the system's directories, LC_ALL=C, and this process's LVM_SYSTEM_DIR.
 [[nodiscard]] std::vector<std::string> minimal_environment();
 
 // How Process::start() starts a program. The defaults start `arguments` with an empty input, the

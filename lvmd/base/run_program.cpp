@@ -75,12 +75,13 @@ Result<std::optional<Output>> drain_until_end(Process& process, Clock::time_poin
 Result<ProgramOutput> run_program(const std::string& program,
                                   std::span<const std::string> arguments,
                                   std::chrono::milliseconds time_limit,
-                                  std::vector<std::string> environment) {
+                                  const std::vector<std::string>& environment) {
   const auto deadline = Clock::now() + time_limit;
   ProcessSpec spec{
       .arguments = {program}, .output = ProcessSpec::kPipe, .errors = ProcessSpec::kPipe};
   spec.arguments.insert(spec.arguments.end(), arguments.begin(), arguments.end());
-  std::ranges::move(environment, std::back_inserter(*spec.environment));
+  // getenv(3) returns the first variable of a name.
+  spec.environment->insert(spec.environment->begin(), environment.begin(), environment.end());
   auto process = Process::start(spec);
   if (!process) return std::unexpected(process.error());
   auto output = drain_until_end(*process, deadline);

@@ -24,6 +24,6 @@ struct ProgramOutput {
 [[nodiscard]] Result<ProgramOutput> run_program(const std::string& program,
                                                 std::span<const std::string> arguments,
                                                 std::chrono::milliseconds time_limit,
-                                                std::vector<std::string> environment = {});
+                                                const std::vector<std::string>& environment = {});
 
 }  // namespace lvmd

@@ -2,6 +2,7 @@
 
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/utsname.h>
 
 #include <cerrno>
 #include <csignal>
@@ -21,6 +22,11 @@ sigset_t set_of(std::initializer_list<int> signals) {
 void name_process(const char* name) {
   // Cannot fail: the kernel truncates a long name.
   ::prctl(PR_SET_NAME, name, 0, 0, 0);
+}
+
+std::string host_name() {
+  utsname names{};
+  return ::uname(&names) == 0 ? static_cast<const char*>(names.nodename) : "";
 }
 
 Status block_signals(std::initializer_list<int> signals) {

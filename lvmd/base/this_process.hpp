@@ -2,6 +2,7 @@
 #pragma once
 
 #include <initializer_list>
+#include <string>
 
 #include "lvmd/base/result.hpp"
 #include "lvmd/base/unique_fd.hpp"
@@ -12,6 +13,9 @@ namespace lvmd {
 // it at the start of main: otherwise a program started with fexecve(3) is named after the
 // descriptor's number.
 void name_process(const char* name);
+
+// The name of the host now, which can change while the process runs. Empty if it cannot be read.
+[[nodiscard]] std::string host_name();
 
 // Blocks the signals. Call it before the first thread starts.
 [[nodiscard]] Status block_signals(std::initializer_list<int> signals);

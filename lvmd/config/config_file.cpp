@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstddef>
+#include <filesystem>
 #include <utility>
 
 #include "lvmd/base/files.hpp"
@@ -29,7 +30,7 @@ namespace {
 constexpr std::size_t kMaxSocketPath = sizeof(sockaddr_un::sun_path) - 1 - 3;
 
 void read_socket(Mapping& root, Config& config) {
-  if (auto path = root.text("socket-name")) {
+  if (auto path = root.text("socket-name"); path && !path->empty()) {
     if (!path->starts_with('/') || path->ends_with('/'))
       root.error("socket-name", fmt::format("\"{}\" must be an absolute path of a file", *path));
     else if (path->size() > kMaxSocketPath)
@@ -55,10 +56,31 @@ void read_metrics_address(Mapping& root, Config& config) {
   config.metrics_address = std::move(*address);
 }
 
+bool is_named_as(const std::string& program, std::string_view name) {
+  return std::filesystem::path{program}.filename() == name;
+}
+
 void read_command_prefix(Mapping& root, Config& config) {
   std::vector<std::string> prefix;
   for (ListItem& item : root.items("lvm-command-prefix")) prefix.push_back(std::move(item.text));
-  if (prefix.empty() || prefix == native_command_prefix()) return;
+  // TopoLVM leaves its container with such a command. lvmd runs on the host already.
+  if (!prefix.empty() && is_named_as(prefix.front(), "nsenter")) {
+    const auto program = std::find_if(
+        prefix.begin() + 1, prefix.end(),
+        [](const std::string& word) { return word.starts_with('/') || word == "lvm"; });
+    if (program == prefix.end())
+      return root.error("lvm-command-prefix", "names no program after nsenter: remove the key");
+    prefix.erase(prefix.begin(), program);
+    if (prefix.size() == 1 &&
+        (prefix[0] == "/sbin/lvm" || prefix[0] == "/usr/sbin/lvm" || prefix[0] == "lvm"))
+      return;
+  }
+  if (prefix.empty()) return;
+  if (is_named_as(prefix.front(), "chroot") || is_named_as(prefix.front(), "sudo"))
+    root.error(
+        "lvm-command-prefix",
+        fmt::format("{} is not needed, because lvmd runs as root on the host: remove the key",
+                    prefix.front()));
   if (prefix.front().empty())
     root.error("lvm-command-prefix", "the first item is empty, it must be a program");
   config.lvm_command_prefix = std::move(prefix);

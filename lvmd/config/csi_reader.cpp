@@ -63,6 +63,12 @@ std::optional<CsiSettings> read_csi(Mapping& root) {
   read_name(*mapping, "node-name", model::kMaxObjectNameLength, csi.node_name);
   read_kubelet_root(*mapping, csi);
   csi.max_volumes = mapping->whole_number("max-volumes", kMaxVolumes).value_or(0);
+  for (ListItem& option : mapping->items("extra-mount-options")) {
+    if (option.text.empty() || option.text.contains(','))
+      mapping->error(option,
+                     fmt::format("\"{}\" must be one option: NAME or NAME=VALUE", option.text));
+    csi.extra_mount_options.push_back(std::move(option.text));
+  }
   mapping->report_unknown_keys();
   return csi;
 }

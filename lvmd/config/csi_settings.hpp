@@ -1,8 +1,9 @@
-// `csi` of lvmd.yaml: the CSI driver of this node [P-CFG-60 to P-CFG-64].
+// `csi` of lvmd.yaml: the CSI driver of this node [P-CFG-60 to P-CFG-65].
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace lvmd::config {
 
@@ -15,6 +16,8 @@ struct CsiSettings {
   std::string kubelet_root{"/var/lib/kubelet"};
   // The number of volumes that Kubernetes may place on the node. 0: no limit.
   std::uint64_t max_volumes = 0;
+  // Mount options that volumes may have in addition to those that lvmd knows: NAME or NAME=VALUE.
+  std::vector<std::string> extra_mount_options{};
 
   // The socket of the CSI services. Short enough for a socket address, as is the next path.
   [[nodiscard]] std::string socket_path() const;

@@ -14,6 +14,7 @@
 #include "lvmd/config/command_argument.hpp"
 #include "lvmd/config/option_rules.hpp"
 #include "lvmd/model/erasure.hpp"
+#include "lvmd/model/layout.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::config {
@@ -135,6 +136,19 @@ void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
   pool->report_unknown_keys();
 }
 
+void read_spare(Mapping& mapping, DeviceClass& device_class) {
+  const auto spare = mapping.whole_number("spare-gb", kMaxSpareGib);
+  // TopoLVM's default does not limit thin volumes either.
+  if (spare || device_class.is_thin()) device_class.spare = {spare.value_or(0) * model::kGiB};
+  // TopoLVM's documentation advises a spare of the size of the redundant disks.
+  const model::Layout layout = model::layout_of(device_class.lvcreate_options);
+  if (spare.value_or(0) != 0 && (layout.copies > 1 || layout.parity > 0))
+    mapping.advice("spare-gb",
+                   fmt::format("lvmd subtracts mirrors and parity itself, and then keeps {} GiB "
+                               "free: if the value stands for the redundant disks, set it to 0",
+                               *spare));
+}
+
 void read_erase(Mapping& mapping, DeviceClass& device_class) {
   const std::string text = mapping.text("erase").value_or("none");
   if (const auto erase = model::parse_erase(text))
@@ -152,10 +166,9 @@ DeviceClass read_device_class(Mapping& mapping) {
   device_class.name = read_class_name(mapping);
   device_class.volume_group = read_lvm_name(mapping, "volume-group", "volume group");
   device_class.is_default = mapping.boolean("default").value_or(false);
-  if (const auto spare = mapping.whole_number("spare-gb", kMaxSpareGib))
-    device_class.spare = {*spare * model::kGiB};
   read_thin_pool(mapping, device_class);
   read_layout(mapping, device_class);
+  read_spare(mapping, device_class);
   read_erase(mapping, device_class);
   mapping.report_unknown_keys();
   return device_class;

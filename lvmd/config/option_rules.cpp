@@ -28,10 +28,11 @@ constexpr std::string_view kNoVolume = "creates no volume";
 constexpr std::string_view kDevices =
     "changes which devices LVM uses, unknown to lvmd: set them in lvm.conf or with "
     "lvmdevices";
-constexpr std::string_view kSettings = "changes settings that lvmd relies on: set them in lvm.conf";
+constexpr std::string_view kSettings =
+    "changes settings that lvmd relies on: set them in lvm.conf, or in a profile for "
+    "--commandprofile";
 
 constexpr std::array kRefused = {
-    Rule{"commandprofile", kSettings},
     Rule{"config", kSettings},
     Rule{"devices", kDevices},
     Rule{"devicesfile", kDevices},
@@ -39,15 +40,12 @@ constexpr std::array kRefused = {
     Rule{"help", kNoVolume},
     Rule{"longhelp", kNoVolume},
     Rule{"name", kGiven},
-    Rule{"profile", kSettings},
     Rule{"size", kGiven},
     Rule{"snapshot", "creates a snapshot instead of a volume"},
     Rule{"test", kNoVolume},
     Rule{"thinpool", "is set by lvmd for classes of type thin"},
     Rule{"version", kNoVolume},
     Rule{"virtualsize", kGiven},
-    Rule{"wipesignatures", kGiven},
-    Rule{"yes", kGiven},
 };
 
 constexpr std::array kDoubtful = {

@@ -9,8 +9,8 @@
 namespace lvmd::config {
 
 struct TransferSettings {
-  // An absolute path. The program may not exist.
-  std::string restic{"/usr/bin/restic"};
+  // An absolute path. The program may not exist. Empty: lvmd's own, or else /usr/bin/restic.
+  std::string restic{};
   // The folders below which local repositories may be: absolute, not "/", not nested.
   std::vector<std::string> local_roots{"/var/lib/lvmd/repositories"};
   std::uint64_t memory_mib = 1024;

@@ -9,6 +9,7 @@ csi = static_library(
   'identity_service.cpp',
   'module.cpp',
   'node_checks.cpp',
+  'node_name.cpp',
   'node_service.cpp',
   'registration_service.cpp',
   'storage_health.cpp',

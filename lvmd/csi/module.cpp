@@ -7,13 +7,16 @@
 namespace lvmd::csi {
 namespace {
 
-class ServerModule final : public server::Module {
+class CsiModule final : public ServerModule {
  public:
-  ServerModule(const NodeContext& context, const internal::CsiSetup& setup,
-               const server::HealthSource& health)
-      : identity_(context.host, setup.driver_name(), health),
-        node_(context, setup, health),
-        registration_(context.host, setup) {}
+  CsiModule(const NodeContext& context, const internal::CsiSetup& setup,
+            server::HealthSource& health)
+      : name_(setup.node_name(), health),
+        identity_(context.host, setup.driver_name(), health),
+        node_(context, setup, health, name_),
+        registration_(context.host, setup, name_) {}
+
+  server::HealthSource& health() override { return name_; }
 
   std::vector<grpc::Service*> services(server::SocketKind kind) override {
     if (kind == server::SocketKind::kCsi) return {&identity_, &node_};
@@ -22,6 +25,7 @@ class ServerModule final : public server::Module {
   }
 
  private:
+  NodeName name_;
   IdentityService identity_;
   NodeService node_;
   RegistrationService registration_;
@@ -29,16 +33,16 @@ class ServerModule final : public server::Module {
 
 }  // namespace
 
-std::unique_ptr<server::Module> make_server_module(server::Host& host,
-                                                   const internal::ServerSetup& setup,
-                                                   const server::HealthSource& health,
-                                                   volumes::Backend& backend,
-                                                   mounts::ServerModule& mounts) {
+std::unique_ptr<ServerModule> make_server_module(server::Host& host,
+                                                 const internal::ServerSetup& setup,
+                                                 server::HealthSource& health,
+                                                 volumes::Backend& backend,
+                                                 mounts::ServerModule& mounts) {
   const NodeContext context{.host = host,
                             .backend = backend,
                             .mounters = mounts.mounters(),
                             .failures = mounts.call_failures()};
-  return std::make_unique<ServerModule>(context, setup.csi(), health);
+  return std::make_unique<CsiModule>(context, setup.csi(), health);
 }
 
 }  // namespace lvmd::csi

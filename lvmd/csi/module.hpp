@@ -13,11 +13,17 @@
 
 namespace lvmd::csi {
 
+class ServerModule : public server::Module {
+ public:
+  // The health that the module was made with, and the driver's own warnings.
+  [[nodiscard]] virtual server::HealthSource& health() = 0;
+};
+
 // `setup` has `csi`. The other references must outlive the module.
-[[nodiscard]] std::unique_ptr<server::Module> make_server_module(server::Host& host,
-                                                                 const internal::ServerSetup& setup,
-                                                                 const server::HealthSource& health,
-                                                                 volumes::Backend& backend,
-                                                                 mounts::ServerModule& mounts);
+[[nodiscard]] std::unique_ptr<ServerModule> make_server_module(server::Host& host,
+                                                               const internal::ServerSetup& setup,
+                                                               server::HealthSource& health,
+                                                               volumes::Backend& backend,
+                                                               mounts::ServerModule& mounts);
 
 }  // namespace lvmd::csi

@@ -60,7 +60,7 @@ bool is_of_one_node(VolumeCapability::AccessMode::Mode mode) {
   return std::ranges::find(kModes, mode) != kModes.end();
 }
 
-Status check_capability(const VolumeCapability& capability) {
+Status check_capability(const VolumeCapability& capability, const model::KubeletRoot& root) {
   if (!is_of_one_node(capability.access_mode().mode())) {
     const std::string mode =
         VolumeCapability::AccessMode::Mode_Name(capability.access_mode().mode());
@@ -78,21 +78,21 @@ Status check_capability(const VolumeCapability& capability) {
                 "group of the files")
         .because(reason::kInvalidCombination)
         .about("volume_capability.mount.volume_mount_group", mount.volume_mount_group());
-  if (!mount.fs_type().empty())
-    if (auto valid = model::check_file_system("volume_capability.mount.fs_type", mount.fs_type());
-        !valid)
+  const std::string fs_type = model::driver_of(mount.fs_type());
+  if (!fs_type.empty())
+    if (auto valid = model::check_file_system("volume_capability.mount.fs_type", fs_type); !valid)
       return valid;
   const std::vector<std::string> flags{mount.mount_flags().begin(), mount.mount_flags().end()};
-  const auto options = model::parse_csi_options(flags, mount.fs_type());
+  const auto options = model::parse_csi_options(flags, fs_type, root.extra_mount_options);
   return options ? Status{} : std::unexpected(options.error());
 }
 
 // Checks what every call that mounts has.
 template <typename Request>
-Status check_mounting(const Request& request) {
+Status check_mounting(const Request& request, const model::KubeletRoot& root) {
   if (auto given = require(kVolumeId, request.volume_id()); !given) return given;
   if (!request.has_volume_capability()) return missing("volume_capability");
-  return check_capability(request.volume_capability());
+  return check_capability(request.volume_capability(), root);
 }
 
 NodeCall unmount(const std::string& volume, internal::KubeletTarget target) {
@@ -129,7 +129,7 @@ Result<NodeCall> usage(const std::string& volume, std::string_view field, const 
 
 Result<NodeCall> check(const ::csi::v1::NodeStageVolumeRequest& request,
                        const model::KubeletRoot& root) {
-  if (auto valid = check_mounting(request); !valid) return std::unexpected(valid.error());
+  if (auto valid = check_mounting(request, root); !valid) return std::unexpected(valid.error());
   const VolumeCapability& capability = request.volume_capability();
   const TargetKind kind = capability.has_block() ? TargetKind::kBlockStaging : TargetKind::kStaging;
   auto target = target_at(kStagingPath, request.staging_target_path(), {kind}, root);
@@ -137,7 +137,7 @@ Result<NodeCall> check(const ::csi::v1::NodeStageVolumeRequest& request,
   NodeCall call{.volume = request.volume_id(), .job = {}};
   internal::StageVolume& stage = *call.job.mutable_stage();
   *stage.mutable_target() = std::move(*target);
-  stage.set_fs_type(capability.mount().fs_type());
+  stage.set_fs_type(model::driver_of(capability.mount().fs_type()));
   *stage.mutable_mount_flags() = capability.mount().mount_flags();
   return call;
 }
@@ -154,7 +154,7 @@ Result<NodeCall> check(const ::csi::v1::NodeUnstageVolumeRequest& request,
 
 Result<NodeCall> check(const ::csi::v1::NodePublishVolumeRequest& request,
                        const model::KubeletRoot& root) {
-  if (auto valid = check_mounting(request); !valid) return std::unexpected(valid.error());
+  if (auto valid = check_mounting(request, root); !valid) return std::unexpected(valid.error());
   const VolumeCapability& capability = request.volume_capability();
   const bool is_block = capability.has_block();
   auto staging = target_at(kStagingPath, request.staging_target_path(),
@@ -172,7 +172,7 @@ Result<NodeCall> check(const ::csi::v1::NodePublishVolumeRequest& request,
                             VolumeCapability::AccessMode::SINGLE_NODE_READER_ONLY);
   publish.set_single_writer(capability.access_mode().mode() ==
                             VolumeCapability::AccessMode::SINGLE_NODE_SINGLE_WRITER);
-  publish.set_fs_type(capability.mount().fs_type());
+  publish.set_fs_type(model::driver_of(capability.mount().fs_type()));
   *publish.mutable_mount_flags() = capability.mount().mount_flags();
   return call;
 }

@@ -27,15 +27,6 @@ constexpr std::array kCapabilities{NodeServiceCapability::RPC::STAGE_UNSTAGE_VOL
                                    NodeServiceCapability::RPC::GET_VOLUME_HEALTH,
                                    NodeServiceCapability::RPC::GET_STORAGE_HEALTH};
 
-::csi::v1::NodeGetInfoResponse node_info(const internal::CsiSetup& setup) {
-  ::csi::v1::NodeGetInfoResponse info;
-  info.set_node_id(setup.node_name());
-  info.set_max_volumes_per_node(setup.max_volumes());
-  (*info.mutable_accessible_topology()
-        ->mutable_segments())["topology." + setup.driver_name() + "/node"] = setup.node_name();
-  return info;
-}
-
 void no_content(const internal::MountReply& /*reply*/) {}
 
 Status check_size(const volumes::HandledVolume& volume,
@@ -53,14 +44,19 @@ Status check_size(const volumes::HandledVolume& volume,
 }  // namespace
 
 NodeService::NodeService(const NodeContext& context, const internal::CsiSetup& setup,
-                         const server::HealthSource& health)
+                         const server::HealthSource& health, NodeName& name)
     : host_(context.host),
       backend_(context.backend),
       mounters_(context.mounters),
       failures_(context.failures),
       health_(health),
-      root_{.path = setup.kubelet_root(), .driver = setup.driver_name()},
-      info_(node_info(setup)) {}
+      root_{.path = setup.kubelet_root(),
+            .driver = setup.driver_name(),
+            .resolved_path = setup.resolved_kubelet_root(),
+            .extra_mount_options = {setup.extra_mount_options().begin(),
+                                    setup.extra_mount_options().end()}},
+      name_(name),
+      max_volumes_(setup.max_volumes()) {}
 
 Result<std::optional<volumes::HandledVolume>> NodeService::find_volume(NodeCall& call) const {
   internal::VolumeDevice* const device = device_in(call.job);
@@ -251,6 +247,8 @@ server::UnaryReactor* NodeService::NodeGetCapabilities(
     ::csi::v1::NodeGetCapabilitiesResponse* response) {
   const auto record = host_.record("NodeGetCapabilities", *context, log::Priority::kDebug);
   return server::guarded(*context, record, [&] {
+    // kubelet calls this regularly while pods have volumes.
+    name_.check_unchanged();
     for (const auto type : kCapabilities)
       response->add_capabilities()->mutable_rpc()->set_type(type);
     return server::answer(*context, record, {});
@@ -262,7 +260,10 @@ server::UnaryReactor* NodeService::NodeGetInfo(server::Context* context,
                                                ::csi::v1::NodeGetInfoResponse* response) {
   const auto record = host_.record("NodeGetInfo", *context, log::Priority::kDebug);
   return server::guarded(*context, record, [&] {
-    *response = info_;
+    response->set_node_id(name_.get());
+    response->set_max_volumes_per_node(max_volumes_);
+    auto& segments = *response->mutable_accessible_topology()->mutable_segments();
+    segments["topology." + root_.driver + "/node"] = response->node_id();
     return server::answer(*context, record, {});
   });
 }

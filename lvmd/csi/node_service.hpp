@@ -8,6 +8,7 @@
 #include "csi.grpc.pb.h"
 #include "internal/control.pb.h"
 #include "lvmd/csi/node_checks.hpp"
+#include "lvmd/csi/node_name.hpp"
 #include "lvmd/csi/volume_calls.hpp"
 #include "lvmd/model/kubelet_target.hpp"
 #include "lvmd/mounts/service/call_failures.hpp"
@@ -32,9 +33,9 @@ struct NodeContext {
 
 class NodeService final : public ::csi::v1::Node::CallbackService {
  public:
-  // `health` must outlive the service.
+  // `health` and `name` must outlive the service.
   NodeService(const NodeContext& context, const internal::CsiSetup& setup,
-              const server::HealthSource& health);
+              const server::HealthSource& health, NodeName& name);
 
   server::UnaryReactor* NodeStageVolume(server::Context* context,
                                         const ::csi::v1::NodeStageVolumeRequest* request,
@@ -94,7 +95,8 @@ class NodeService final : public ::csi::v1::Node::CallbackService {
   mounts::CallFailures& failures_;
   const server::HealthSource& health_;
   const model::KubeletRoot root_;
-  const ::csi::v1::NodeGetInfoResponse info_;
+  NodeName& name_;
+  const std::int64_t max_volumes_;
   // Shared with the mounters' callbacks, which may run after the destruction of the service.
   const std::shared_ptr<VolumeCalls> calls_ = std::make_shared<VolumeCalls>();
 };

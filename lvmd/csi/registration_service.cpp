@@ -22,14 +22,16 @@ constexpr const char* kSpecificationVersion = "1.0.0";
 
 }  // namespace
 
-RegistrationService::RegistrationService(server::Host& host, const internal::CsiSetup& setup)
-    : host_(host), info_(plugin_info(setup)) {}
+RegistrationService::RegistrationService(server::Host& host, const internal::CsiSetup& setup,
+                                         NodeName& node_name)
+    : host_(host), node_name_(node_name), info_(plugin_info(setup)) {}
 
 server::UnaryReactor* RegistrationService::GetInfo(
     server::Context* context, const ::pluginregistration::InfoRequest* /*request*/,
     ::pluginregistration::PluginInfo* response) {
   const auto record = host_.record("GetInfo", *context, log::Priority::kDebug);
   return server::guarded(*context, record, [&] {
+    node_name_.refresh();
     *response = info_;
     return server::answer(*context, record, {});
   });

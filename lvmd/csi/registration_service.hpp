@@ -2,6 +2,7 @@
 #pragma once
 
 #include "internal/control.pb.h"
+#include "lvmd/csi/node_name.hpp"
 #include "lvmd/server/host.hpp"
 #include "lvmd/server/rpc.hpp"
 #include "pluginregistration.grpc.pb.h"
@@ -10,8 +11,8 @@ namespace lvmd::csi {
 
 class RegistrationService final : public ::pluginregistration::Registration::CallbackService {
  public:
-  // `host` must outlive the service.
-  RegistrationService(server::Host& host, const internal::CsiSetup& setup);
+  // `host` and `node_name` must outlive the service.
+  RegistrationService(server::Host& host, const internal::CsiSetup& setup, NodeName& node_name);
 
   server::UnaryReactor* GetInfo(server::Context* context,
                                 const ::pluginregistration::InfoRequest* request,
@@ -23,6 +24,7 @@ class RegistrationService final : public ::pluginregistration::Registration::Cal
 
  private:
   server::Host& host_;
+  NodeName& node_name_;
   const ::pluginregistration::PluginInfo info_;
 };
 

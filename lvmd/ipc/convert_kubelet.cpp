@@ -32,6 +32,8 @@ internal::KubeletRoot to_proto(const model::KubeletRoot& root) {
   internal::KubeletRoot message;
   message.set_path(root.path);
   message.set_driver(root.driver);
+  message.mutable_extra_mount_options()->Assign(root.extra_mount_options.begin(),
+                                                root.extra_mount_options.end());
   return message;
 }
 
@@ -48,7 +50,10 @@ Result<model::KubeletTarget> from_proto(const internal::KubeletTarget& target) {
 }
 
 model::KubeletRoot from_proto(const internal::KubeletRoot& root) {
-  return {.path = root.path(), .driver = root.driver()};
+  return {.path = root.path(),
+          .driver = root.driver(),
+          .extra_mount_options = {root.extra_mount_options().begin(),
+                                  root.extra_mount_options().end()}};
 }
 
 }  // namespace lvmd::ipc

@@ -70,7 +70,9 @@ LvmCommand LvmCommand::with_options() const {
 
 std::string LvmCommand::settings() const {
   std::string settings = "global{wait_for_locks=0}activation{monitoring=1}";
-  // A section for each setting: arguments contain no blanks.
+  // A section for each setting: arguments contain no blanks. The report of a command's log takes
+  // the place of its error messages, and crashes the library in lvremove.
+  settings += "log{report_command_log=0}";
   if (!notifies_dbus_) settings += "global{notify_dbus=0}";
   return settings + device_settings_;
 }

@@ -65,8 +65,8 @@ class LvmCommand {
   [[nodiscard]] LvmCommand with_options() const;
 
   // Settings (lvm.conf(5)) that the command requires, which override those of the host: no wait for
-  // locks, volumes are monitored, and what only_devices() and the other methods without_...
-  // require. Without blanks and line breaks, as the value of `--config`.
+  // locks, volumes are monitored, errors are messages, and what only_devices() and the other
+  // methods without_... require. Without blanks and line breaks, as the value of `--config`.
   [[nodiscard]] std::string settings() const;
   // The devices that LVM reads. Empty if LVM selects them.
   [[nodiscard]] std::span<const std::string> devices() const { return devices_; }

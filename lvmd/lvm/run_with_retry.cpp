@@ -32,17 +32,18 @@ bool reports_held_lock(const LvmOutcome& outcome) {
 
 Result<LvmOutcome> run_with_retry(LvmRunner& lvm, const LvmCommand& command,
                                   std::string_view volume_group,
+                                  const std::filesystem::path& locking_dir,
                                   const std::function<void()>& before_retry,
                                   std::chrono::milliseconds lock_wait) {
   const auto deadline = std::chrono::steady_clock::now() + lock_wait;
   for (auto pause = kFirstPause;; pause = std::min(pause * 2, kLongestPause)) {
     // Queried before the command too: the holder may release the lock between the command's failure
     // and the second query.
-    const auto before = lock_holder(volume_group);
+    const auto before = lock_holder(volume_group, locking_dir);
     if (!before) return std::unexpected(before.error());
     auto outcome = lvm.run(command);
     if (!outcome || outcome->succeeded()) return outcome;
-    const auto after = lock_holder(volume_group);
+    const auto after = lock_holder(volume_group, locking_dir);
     if (!after) return std::unexpected(after.error());
     const std::optional<LockHolder>& holder = *after ? *after : *before;
     const bool is_over = std::chrono::steady_clock::now() + pause > deadline;

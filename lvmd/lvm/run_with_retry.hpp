@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <filesystem>
 #include <functional>
 #include <string_view>
 
@@ -21,6 +22,7 @@ inline constexpr std::chrono::seconds kLockWait{5};
 // changed the group.
 [[nodiscard]] Result<LvmOutcome> run_with_retry(LvmRunner& lvm, const LvmCommand& command,
                                                 std::string_view volume_group,
+                                                const std::filesystem::path& locking_dir,
                                                 const std::function<void()>& before_retry = {},
                                                 std::chrono::milliseconds lock_wait = kLockWait);
 

@@ -32,13 +32,13 @@ struct LockHolder {
 // function takes it for an instant; LVM waits for it or, with wait_for_locks=0, fails.
 // `proc_locks`: tests replace it.
 [[nodiscard]] Result<std::optional<LockHolder>> lock_holder(
-    std::string_view volume_group, const std::filesystem::path& locking_dir = "/run/lock/lvm",
+    std::string_view volume_group, const std::filesystem::path& locking_dir,
     const std::filesystem::path& proc_locks = "/proc/locks");
 
 // Takes the exclusive lock as LVM does, without waiting, until the descriptor is closed. Absent if
 // another process holds the lock. Until then the caller must not run an LVM command for the group:
 // that command would find the lock held.
 [[nodiscard]] Result<std::optional<UniqueFd>> take_vg_lock(
-    std::string_view volume_group, const std::filesystem::path& locking_dir = "/run/lock/lvm");
+    std::string_view volume_group, const std::filesystem::path& locking_dir);
 
 }  // namespace lvmd::lvm

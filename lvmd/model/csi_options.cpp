@@ -3,10 +3,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <bit>
+#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -19,248 +18,251 @@ namespace {
 
 constexpr std::string_view kMountFlags = "volume_capability.mount.mount_flags";
 
-// The kernel refuses a longer interval: INT_MAX jiffies, at 1,000 a second.
-constexpr std::uint64_t kMaxCommitSeconds = 2'147'483;
 // All options together must fit the page that mount(2) takes.
 constexpr std::size_t kMaxContextLength = 1'000;
-constexpr std::uint64_t kKibi = 1024;
+constexpr std::size_t kMaxOptionsLength = 2'900;
 
-// A number as the kernel reads it. Without leading zeros, because it reads "010" as octal.
-std::optional<std::uint64_t> parse_decimal(std::string_view text) {
-  if (text.starts_with('0')) return std::nullopt;
-  return parse_number<std::uint64_t>(text);
+// The lists below separate options with blanks. After "=", "|" separates the permitted values.
+// "A..B" is a number with an optional unit, and "*" is any text.
+//
+// These are the options of ext4(5), xfs(5) and btrfs(5), except those that name another device
+// (journal_dev, journal_path, logdev, rtdev, device) or can stop the host (errors=panic,
+// fatal_errors=panic, check_int).
+struct TypeOptions {
+  std::string_view fs_type;
+  std::string_view forms;
+};
+constexpr std::array kTypeOptions{
+    TypeOptions{
+        "ext4",
+        "acl noacl bsddf minixdf check=none nocheck debug errors=remount-ro|continue grpid "
+        "bsdgroups nogrpid sysvgroups quota noquota usrquota grpquota prjquota nouid32 oldalloc "
+        "orlov resgid=0..4g resuid=0..4g sb=0..4g user_xattr nouser_xattr noload norecovery "
+        "data=ordered|journal|writeback data_err=ignore|abort barrier barrier=0|1 nobarrier "
+        "commit=0..2147483 jqfmt=vfsold|vfsv0|vfsv1 usrjquota=* grpjquota=* journal_checksum "
+        "nojournal_checksum journal_async_commit journal_ioprio=0..7 inode_readahead_blks=0..64k "
+        "stripe=0..4g delalloc nodelalloc max_batch_time=0..4g min_batch_time=0..4g abort "
+        "auto_da_alloc auto_da_alloc=0|1 noauto_da_alloc init_itable init_itable=0..4g "
+        "noinit_itable block_validity noblock_validity dioread_lock dioread_nolock "
+        "nodioread_nolock max_dir_size_kb=0..4g i_version nombcache bh nobh dax "
+        "dax=always|never|inode inlinecrypt prefetch_block_bitmaps no_prefetch_block_bitmaps "
+        "mb_optimize_scan=0|1 discard nodiscard"},
+    TypeOptions{
+        "xfs",
+        "allocsize=4k..1g attr2 noattr2 dax dax=always|never|inode grpid bsdgroups nogrpid "
+        "sysvgroups filestreams ikeep noikeep inode32 inode64 largeio nolargeio logbufs=2..8 "
+        "logbsize=16k..256k noalign norecovery nouuid noquota quota uquota usrquota uqnoenforce "
+        "qnoenforce gquota grpquota gqnoenforce pquota prjquota pqnoenforce sunit=0..4g "
+        "swidth=0..4g swalloc wsync discard nodiscard"},
+    TypeOptions{
+        "btrfs",
+        "acl noacl autodefrag noautodefrag barrier nobarrier clear_cache commit=0..2147483 "
+        "compress "
+        "compress=no|lzo|zlib|zlib:0..9|zstd|zstd:0..15 compress-force "
+        "compress-force=no|lzo|zlib|zlib:0..9|zstd|zstd:0..15 datacow nodatacow datasum nodatasum "
+        "degraded discard discard=sync|async nodiscard enospc_debug noenospc_debug "
+        "fatal_errors=bug "
+        "flushoncommit noflushoncommit nologreplay norecovery max_inline=0..64k "
+        "metadata_ratio=0..4g recovery rescan_uuid_tree rescue=* skip_balance space_cache "
+        "space_cache=v1|v2 nospace_cache ssd nossd ssd_spread nossd_spread subvol=* subvolid=0..4g "
+        "thread_pool=1..256 treelog notreelog usebackuproot user_subvol_rm_allowed"},
+};
+
+// The options of mount(8) for all file systems. Each replaces an earlier one of its row. The
+// kernel's default needs no flag.
+struct FlagRow {
+  std::string_view flags;
+  std::string_view defaults;
+  bool is_of_place = true;
+};
+constexpr std::array kFlagRows{
+    FlagRow{"noatime relatime strictatime", "atime norelatime nostrictatime"},
+    FlagRow{"nodiratime", "diratime"},
+    FlagRow{"noexec", "exec"},
+    FlagRow{"nosuid", "suid"},
+    FlagRow{"nodev", "dev"},
+    FlagRow{"nosymfollow", "symfollow"},
+    FlagRow{"sync", "async", false},
+    FlagRow{"dirsync", "", false},
+    FlagRow{"lazytime", "nolazytime", false},
+};
+constexpr std::string_view kWithoutEffect =
+    "defaults auto noauto nofail _netdev nouser comment=* silent loud iversion noiversion nomand "
+    "seclabel";
+constexpr std::string_view kOtherContexts = "fscontext defcontext rootcontext";
+
+// As in mount(8), a separator between two quotes separates nothing. Leaves out empty parts.
+std::vector<std::string_view> split_list(std::string_view list, char separator) {
+  std::vector<std::string_view> parts;
+  bool quoted = false;
+  std::size_t begin = 0;
+  for (std::size_t at = 0; at <= list.size(); ++at) {
+    if (at < list.size() && list[at] == '"') quoted = !quoted;
+    if (at < list.size() && (quoted || list[at] != separator)) continue;
+    if (at > begin) parts.push_back(list.substr(begin, at - begin));
+    begin = at + 1;
+  }
+  return parts;
 }
 
-bool is_between(std::string_view text, std::uint64_t least, std::uint64_t most) {
-  const auto number = parse_decimal(text);
-  return number && *number >= least && *number <= most;
+std::string_view option_name(std::string_view option) { return option.substr(0, option.find('=')); }
+
+bool has_only(std::string_view text, std::string_view punctuation) {
+  return std::ranges::all_of(text, [punctuation](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           punctuation.contains(c);
+  });
 }
 
-// True for a power of two of bytes, written with or without one of the units k, m and g.
-bool is_size_between(std::string_view text, std::uint64_t least, std::uint64_t most) {
+// Without leading zeros, because the kernel reads "010" as octal.
+std::optional<std::uint64_t> parse_with_unit(std::string_view text) {
   constexpr std::string_view kUnits = "kmgKMG";
-  std::uint64_t unit = 1;
-  if (const std::size_t found = text.empty() ? std::string_view::npos : kUnits.find(text.back());
-      found != std::string_view::npos) {
-    for (std::size_t i = 0; i <= found % 3; ++i) unit *= kKibi;
+  std::size_t shift = 0;
+  if (!text.empty() && kUnits.contains(text.back())) {
+    shift = 10 * ((kUnits.find(text.back()) % 3) + 1);
     text.remove_suffix(1);
   }
-  const auto number = parse_decimal(text);
-  if (!number || *number > most / unit) return false;
-  const std::uint64_t size = *number * unit;
-  return size >= least && std::has_single_bit(size);
+  const auto number = parse_number<std::uint32_t>(text);
+  if (!number || (text.size() > 1 && text.starts_with('0'))) return std::nullopt;
+  return std::uint64_t{*number} << shift;
 }
 
-bool is_compression(std::string_view text) {
-  if (text == "zlib" || text == "lzo" || text == "zstd") return true;
-  if (text.starts_with("zlib:")) return is_between(text.substr(5), 1, 9);
-  return text.starts_with("zstd:") && is_between(text.substr(5), 1, 15);
+bool value_matches(std::string_view value, std::string_view pattern) {
+  if (pattern == "*") return has_only(value, "_.:/@+-");
+  const std::size_t dots = pattern.find("..");
+  if (dots == std::string_view::npos) return value == pattern;
+  // "zstd:" in "zstd:0..15".
+  const std::size_t prefix = pattern.find(':') + 1;
+  if (!value.starts_with(pattern.substr(0, prefix))) return false;
+  const auto number = parse_with_unit(value.substr(prefix));
+  return number && number >= parse_with_unit(pattern.substr(prefix, dots - prefix)) &&
+         number <= parse_with_unit(pattern.substr(dots + 2));
 }
 
-bool is_commit_interval(std::string_view text) { return is_between(text, 1, kMaxCommitSeconds); }
-
-// An option of one type of file system.
-struct TypeOption {
-  std::string_view fs_type;
-  // The name of the option, and "=VALUES" if it has a value.
-  std::string_view form;
-  // Null: it has no value.
-  bool (*accepts)(std::string_view value) = nullptr;
-
-  [[nodiscard]] std::string_view name() const { return form.substr(0, form.find('=')); }
-};
-
-constexpr std::array kTypeOptions{
-    TypeOption{"ext4", "data=ordered|journal|writeback",
-               [](std::string_view value) {
-                 return value == "ordered" || value == "journal" || value == "writeback";
-               }},
-    TypeOption{"ext4", "commit=1..2147483", is_commit_interval},
-    // Without "panic", by which one damaged volume would stop all pods of the node.
-    TypeOption{"ext4", "errors=remount-ro|continue",
-               [](std::string_view value) { return value == "remount-ro" || value == "continue"; }},
-    TypeOption{"ext4", "barrier"},
-    TypeOption{"ext4", "nobarrier"},
-    TypeOption{"ext4", "journal_checksum"},
-    TypeOption{"xfs", "allocsize=4k..1g",
-               [](std::string_view value) {
-                 return is_size_between(value, 4 * kKibi, kKibi * kKibi * kKibi);
-               }},
-    TypeOption{"xfs", "logbufs=2..8",
-               [](std::string_view value) { return is_between(value, 2, 8); }},
-    TypeOption{
-        "xfs", "logbsize=16k..256k",
-        [](std::string_view value) { return is_size_between(value, 16 * kKibi, 256 * kKibi); }},
-    TypeOption{"xfs", "largeio"},
-    TypeOption{"xfs", "swalloc"},
-    TypeOption{"btrfs", "compress=zlib[:1..9]|lzo|zstd[:1..15]", is_compression},
-    TypeOption{"btrfs", "compress-force=zlib[:1..9]|lzo|zstd[:1..15]", is_compression},
-    TypeOption{"btrfs", "ssd"},
-    TypeOption{"btrfs", "nossd"},
-    TypeOption{"btrfs", "autodefrag"},
-    TypeOption{"btrfs", "commit=1..2147483", is_commit_interval},
-    TypeOption{"btrfs", "space_cache=v2", [](std::string_view value) { return value == "v2"; }},
-};
-
-// Of each row, an option excludes the others.
-constexpr std::array<std::array<std::string_view, 3>, 6> kExclusive{{
-    {"ro", "rw"},
-    {"noatime", "relatime", "strictatime"},
-    {"discard", "nodiscard"},
-    {"barrier", "nobarrier"},
-    {"compress", "compress-force"},
-    {"ssd", "nossd"},
-}};
-
-// One option.
-struct Flag {
-  explicit Flag(std::string_view option) : text(option) {
-    const std::size_t equals = text.find('=');
-    name = text.substr(0, equals);
-    if (equals != std::string_view::npos) value = text.substr(equals + 1);
-  }
-
-  std::string_view text;
-  std::string_view name;
-  std::optional<std::string_view> value{};
-};
-
-template <typename List>
-bool contains(const List& list, std::string_view word) {
-  return std::ranges::find(list, word) != std::ranges::end(list);
+bool is_listed(std::string_view option, std::string_view forms) {
+  const std::string_view name = option_name(option);
+  return std::ranges::any_of(split_list(forms, ' '), [&](std::string_view form) {
+    if (option_name(form) != name) return false;
+    if (option == name || form == name) return option == form;
+    return std::ranges::any_of(split_list(form.substr(name.size() + 1), '|'),
+                               [&](std::string_view pattern) {
+                                 return value_matches(option.substr(name.size() + 1), pattern);
+                               });
+  });
 }
 
-bool exclude_each_other(std::string_view name, std::string_view other) {
-  return name == other || std::ranges::any_of(kExclusive, [&](const auto& row) {
-           return contains(row, name) && contains(row, other);
-         });
-}
-
-template <typename... Args>
-Failure wrong_flag(const Flag& flag, fmt::format_string<Args...> rule, Args&&... args) {
-  return fail(Code::kInvalidArgument, "{}: \"{}\" {}", kMountFlags, flag.text,
-              fmt::format(rule, std::forward<Args>(args)...))
+Failure wrong_flag(std::string_view option, std::string_view rule) {
+  return fail(Code::kInvalidArgument, "{}: \"{}\" {}", kMountFlags, option, rule)
       .because(reason::kInvalidMountOption)
-      .about(kMountFlags, flag.text);
+      .about(kMountFlags, option);
 }
 
-Failure unknown_flag(const Flag& flag, std::string_view fs_type) {
-  std::vector<std::string_view> allowed;
-  const auto add = [&allowed](const auto& options) {
-    std::ranges::copy(options, std::back_inserter(allowed));
-  };
-  add(kPlaceOptions);
-  add(kCsiPlaceOptions);
-  add(kFileSystemOptions);
-  add(kCsiFileSystemOptions);
-  for (const TypeOption& option : kTypeOptions)
-    if (option.fs_type == fs_type) allowed.push_back(option.form);
-  allowed.emplace_back("context=\"LABEL\"");
-  return wrong_flag(flag, "is not one of {}", fmt::join(allowed, ", "));
-}
-
-// The options of file systems of a type. `flag` has the name of one of them, perhaps for another
-// type.
-Status check_type_option(const Flag& flag, std::string_view fs_type) {
-  std::vector<std::string_view> types;
-  for (const TypeOption& option : kTypeOptions) {
-    if (option.name() != flag.name) continue;
-    types.push_back(option.fs_type);
-    if (option.fs_type != fs_type) continue;
-    const bool accepted =
-        option.accepts == nullptr ? !flag.value : flag.value && option.accepts(*flag.value);
-    if (accepted) return {};
-    if (flag.text == "errors=panic")
-      return wrong_flag(flag, "would stop the whole node for one damaged volume: use {}",
-                        option.form);
-    return wrong_flag(flag, "must be {}", option.form);
+Status check_type_option(std::string_view option, std::string_view fs_type,
+                         std::span<const std::string> extra) {
+  const std::string_view name = option_name(option);
+  if (has_only(option, "_.:/@+=-") && std::ranges::any_of(extra, [&](const std::string& entry) {
+        return entry == option || entry == name;
+      }))
+    return {};
+  std::vector<std::string_view> other_types;
+  std::vector<std::string_view> own_forms;
+  for (const auto& [type, forms] : kTypeOptions) {
+    const bool applies = fs_type.empty() || type == fs_type;
+    if (is_listed(option, forms)) {
+      if (applies) return {};
+      other_types.push_back(type);
+    }
+    for (const std::string_view form : split_list(forms, ' '))
+      if (applies && option_name(form) == name) own_forms.push_back(form);
   }
-  if (types.empty()) return unknown_flag(flag, fs_type);
-  return wrong_flag(flag, "is only for {}, but fs_type is \"{}\"", fmt::join(types, " and "),
-                    fs_type);
+  if (option.ends_with("errors=panic"))
+    return wrong_flag(option, "would stop the whole node for one damaged volume: remove it");
+  if (!own_forms.empty())
+    return wrong_flag(option, fmt::format("must be {}", fmt::join(own_forms, " or ")));
+  if (!other_types.empty())
+    return wrong_flag(option, fmt::format("is only for {}, but fs_type is \"{}\"",
+                                          fmt::join(other_types, " and "), fs_type));
+  return wrong_flag(
+      option,
+      "is unknown, or reaches outside the volume. An administrator can permit it with "
+      "csi.extra-mount-options in lvmd.yaml and --extra-mount-option of csi-controller");
 }
 
-bool is_label_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view{"_.:,-"}.contains(c);
-}
-
-// The SELinux context in the value of the option "context".
-Result<std::string> parse_context(const Flag& flag) {
-  std::string_view label = flag.value.value_or("");
-  const bool quoted = label.size() >= 2 && label.starts_with('"') && label.ends_with('"');
-  if (quoted) label = label.substr(1, label.size() - 2);
-  if (label.empty() || label.size() > kMaxContextLength ||
-      !std::ranges::all_of(label, is_label_character))
-    return wrong_flag(flag,
-                      "must be context=\"LABEL\" with a label of 1 to {} letters, digits, and "
-                      "characters of _.:,-",
-                      kMaxContextLength);
+// The SELinux context in the value of the option.
+Result<std::string> parse_context(std::string_view option) {
+  const std::string_view name = option_name(option);
+  std::string_view label = option.substr(std::min(name.size() + 1, option.size()));
+  if (label.size() >= 2 && label.starts_with('"') && label.ends_with('"'))
+    label = label.substr(1, label.size() - 2);
+  if (label.empty() || label.size() > kMaxContextLength || !has_only(label, "_.:,-"))
+    return wrong_flag(
+        option,
+        fmt::format(
+            "must be {}=\"LABEL\" with a label of 1 to {} letters, digits, and characters of _.:,-",
+            name, kMaxContextLength));
   return std::string{label};
 }
 
-// The options of a flag: at least one, which may be empty. As in mount(8), a comma between two
-// quotes is part of an option.
-std::vector<std::string_view> split_options(std::string_view list) {
-  std::vector<std::string_view> options;
-  bool quoted = false;
-  std::size_t begin = 0;
-  for (std::size_t at = 0; at < list.size(); ++at) {
-    if (list[at] == '"') quoted = !quoted;
-    if (quoted || list[at] != ',') continue;
-    options.push_back(list.substr(begin, at - begin));
-    begin = at + 1;
+// False if the option is not one of kFlagRows.
+bool apply_flag(CsiOptions& options, std::string_view option) {
+  for (const FlagRow& row : kFlagRows) {
+    const bool sets = is_listed(option, row.flags);
+    if (!sets && !is_listed(option, row.defaults)) continue;
+    std::vector<std::string>& list = row.is_of_place ? options.place : options.file_system;
+    // "norelatime" leaves "noatime".
+    std::erase_if(list, [&](const std::string& earlier) {
+      return is_listed(earlier, row.flags) && (sets || earlier == fmt::format("no{}", option) ||
+                                               option == "no" + earlier || option == "a" + earlier);
+    });
+    if (sets) list.emplace_back(option);
+    return true;
   }
-  options.push_back(list.substr(begin));
-  return options;
+  return false;
 }
 
-// Checks whether the flag goes together with those before it.
-Status check_together(const Flag& flag, const std::vector<Flag>& known) {
-  const auto other = std::ranges::find_if(
-      known, [&flag](const Flag& before) { return exclude_each_other(flag.name, before.name); });
-  if (other == known.end()) return {};
-  if (other->text == flag.text) return wrong_flag(flag, "is given twice");
-  return wrong_flag(flag, "and \"{}\" exclude each other", other->text);
-}
-
-// Checks the flag alone, and adds it to the options.
-Status add_flag(CsiOptions& options, const Flag& flag, std::string_view fs_type) {
-  if (flag.name == "context") {
-    auto context = parse_context(flag);
-    if (!context) return std::unexpected(std::move(context.error()));
-    options.context = std::move(*context);
-    return {};
+Status add_option(CsiOptions& options, std::string_view option, std::string_view fs_type,
+                  std::span<const std::string> extra) {
+  const std::string_view name = option_name(option);
+  if (name == "context" || is_listed(name, kOtherContexts)) {
+    auto label = parse_context(option);
+    if (!label) return std::unexpected(std::move(label.error()));
+    if (name == "context")
+      options.context = std::move(*label);
+    else
+      options.file_system.push_back(fmt::format("{}=\"{}\"", name, *label));
+  } else if (option == "ro" || option == "rw") {
+    options.read_only = option == "ro";
+  } else if (is_listed(option, "user users owner group")) {
+    apply_flag(options, "nosuid");
+    apply_flag(options, "nodev");
+    if (option.starts_with("user")) apply_flag(options, "noexec");
+  } else if (!option.starts_with("x-") && !is_listed(option, kWithoutEffect) &&
+             !apply_flag(options, option)) {
+    if (auto valid = check_type_option(option, fs_type, extra); !valid) return valid;
+    std::erase(options.file_system, option);
+    options.file_system.emplace_back(option);
   }
-  if (flag.text == "ro" || flag.text == "rw") {
-    options.read_only = flag.text == "ro";
-    return {};
-  }
-  if (contains(kPlaceOptions, flag.text) || contains(kCsiPlaceOptions, flag.text)) {
-    options.place.emplace_back(flag.text);
-    return {};
-  }
-  if (!contains(kFileSystemOptions, flag.text) && !contains(kCsiFileSystemOptions, flag.text))
-    if (auto valid = check_type_option(flag, fs_type); !valid) return valid;
-  options.file_system.emplace_back(flag.text);
+  if (fmt::formatted_size("{}", fmt::join(options.file_system, ",")) > kMaxOptionsLength)
+    return wrong_flag(option,
+                      fmt::format("makes the options longer than {} bytes", kMaxOptionsLength));
   return {};
 }
 
 }  // namespace
 
-Result<CsiOptions> parse_csi_options(std::span<const std::string> flags, std::string_view fs_type) {
+bool CsiOptions::skips_recovery() const {
+  return std::ranges::any_of(file_system, [](const std::string& option) {
+    return is_listed(option, "noload norecovery nologreplay rescue=*");
+  });
+}
+
+Result<CsiOptions> parse_csi_options(std::span<const std::string> flags, std::string_view fs_type,
+                                     std::span<const std::string> extra) {
   CsiOptions options;
-  std::vector<Flag> known;
-  for (const std::string& list : flags) {
-    for (const std::string_view text : split_options(list)) {
-      const Flag flag{text};
-      if (auto valid = add_flag(options, flag, fs_type); !valid)
+  for (const std::string& list : flags)
+    for (const std::string_view option : split_list(list, ','))
+      if (auto valid = add_option(options, option, fs_type, extra); !valid)
         return std::unexpected(std::move(valid.error()));
-      if (auto valid = check_together(flag, known); !valid)
-        return std::unexpected(std::move(valid.error()));
-      known.push_back(flag);
-    }
-  }
   return options;
 }
 

@@ -1,10 +1,6 @@
 // The mount options of CSI volumes: what the mountOptions of a PersistentVolume may contain. Pure.
-//
-// All options of MountService (mount_rules.hpp) are among them. In addition there are options of
-// one type of file system, and nosuid and nodev, which MountService always sets.
 #pragma once
 
-#include <array>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,11 +9,6 @@
 #include "lvmd/base/result.hpp"
 
 namespace lvmd::model {
-
-// The options that all file systems have in addition to kPlaceOptions and kFileSystemOptions.
-inline constexpr std::array<std::string_view, 5> kCsiPlaceOptions{"strictatime", "nosuid", "nodev",
-                                                                  "ro", "rw"};
-inline constexpr std::array<std::string_view, 1> kCsiFileSystemOptions{"nodiscard"};
 
 struct CsiOptions {
   // True for "ro".
@@ -29,17 +20,23 @@ struct CsiOptions {
   // The SELinux context of all files, without the quotes. Empty: not set.
   std::string context{};
 
+  // True if an option keeps the kernel from applying the journal.
+  [[nodiscard]] bool skips_recovery() const;
+
   friend bool operator==(const CsiOptions&, const CsiOptions&) = default;
 };
 
-// Reads the field volume_capability.mount.mount_flags of a CSI request. A flag may contain several
-// options, separated by commas, because mount(8) accepts that, and so does TopoLVM. A comma between
-// quotes separates nothing: kubelet adds context="LABEL", and the label may have commas. `fs_type`
-// is one of kFileSystems; with any other text, only the options of all file systems are accepted.
+// Reads the field volume_capability.mount.mount_flags of a CSI request as mount(8) reads its
+// options [P-CSI-44]: a flag may contain several options, separated by commas outside of quotes, a
+// later option replaces an earlier one, and options for fstab(5) have no effect.
 //
-// InvalidArgument, naming the field and the option, if an option is empty or not allowed, belongs
-// to another file system, has a wrong value, is given twice or contradicts another one.
+// `fs_type` is one of kFileSystems, or empty for the options of any of them. `extra` lists further
+// options that the administrator permits; an entry without "=" permits any value.
+//
+// InvalidArgument, naming the field and the option, if an option is not permitted, belongs to
+// another file system or has a wrong value.
 [[nodiscard]] Result<CsiOptions> parse_csi_options(std::span<const std::string> flags,
-                                                   std::string_view fs_type);
+                                                   std::string_view fs_type,
+                                                   std::span<const std::string> extra = {});
 
 }  // namespace lvmd::model

@@ -19,21 +19,24 @@ constexpr std::string_view kDriverWord = "DRIVER";
 constexpr std::string_view kVolumeWord = "VOLUME";
 constexpr std::string_view kPodWord = "POD";
 
+constexpr std::string_view kPods = "/pods";
+constexpr std::string_view kPlugins = "/plugins/kubernetes.io/csi";
+
 struct TargetForm {
   TargetKind kind;
+  std::string_view directory;
+  // Below the directory.
   std::string_view path;
 };
 
 constexpr std::array kTargetForms{
-    TargetForm{TargetKind::kStaging, "/plugins/kubernetes.io/csi/DRIVER/VOLUME/globalmount"},
-    TargetForm{TargetKind::kBlockStaging,
-               "/plugins/kubernetes.io/csi/volumeDevices/staging/VOLUME"},
-    TargetForm{TargetKind::kPodMount, "/pods/POD/volumes/kubernetes.io~csi/VOLUME/mount"},
-    TargetForm{TargetKind::kPodDevice,
-               "/plugins/kubernetes.io/csi/volumeDevices/publish/VOLUME/POD"},
+    TargetForm{TargetKind::kStaging, kPlugins, "/DRIVER/VOLUME/globalmount"},
+    TargetForm{TargetKind::kBlockStaging, kPlugins, "/volumeDevices/staging/VOLUME"},
+    TargetForm{TargetKind::kPodMount, kPods, "/POD/volumes/kubernetes.io~csi/VOLUME/mount"},
+    TargetForm{TargetKind::kPodDevice, kPlugins, "/volumeDevices/publish/VOLUME/POD"},
 };
-constexpr TargetForm kPublishedDevice{TargetKind::kPodDevice,
-                                      "/plugins/kubernetes.io/csi/volumeDevices/VOLUME/dev/POD"};
+constexpr TargetForm kPublishedDevice{TargetKind::kPodDevice, kPlugins,
+                                      "/volumeDevices/VOLUME/dev/POD"};
 
 constexpr std::size_t kHashDigits = 64;
 constexpr std::size_t kMaxPodLength = 63;
@@ -71,10 +74,15 @@ std::vector<std::string> fill_in(const TargetForm& form, const KubeletTarget& ta
   return parts;
 }
 
-// The parts of a plain path below the root. None if the path is not plain or not below it.
-std::vector<std::string> parts_below(const KubeletRoot& root, std::string_view path) {
-  if (!is_plain_path(root.path) || !is_plain_path(path) || !is_below(path, root.path)) return {};
-  return path_parts(path.substr(root.path.size()));
+// The parts of a plain path below the form's directory. None if the path is not plain or elsewhere.
+std::vector<std::string> parts_below(const TargetForm& form, const KubeletRoot& root,
+                                     std::string_view path) {
+  for (const std::string& top : {root.path, root.resolved_path}) {
+    const std::string directory = top + std::string{form.directory};
+    if (is_plain_path(top) && is_plain_path(path) && is_below(path, directory))
+      return path_parts(path.substr(directory.size()));
+  }
+  return {};
 }
 
 std::optional<KubeletTarget> match(const TargetForm& form, const std::vector<std::string>& parts,
@@ -90,10 +98,9 @@ std::optional<KubeletTarget> match(const TargetForm& form, const std::vector<std
   return target;
 }
 
-std::optional<KubeletTarget> match_any(const std::vector<std::string>& parts,
-                                       const KubeletRoot& root) {
+std::optional<KubeletTarget> match_any(std::string_view path, const KubeletRoot& root) {
   for (const TargetForm& form : kTargetForms)
-    if (auto target = match(form, parts, root)) return target;
+    if (auto target = match(form, parts_below(form, root, path), root)) return target;
   return std::nullopt;
 }
 
@@ -119,13 +126,27 @@ Result<KubeletTarget> parse_kubelet_target(std::string_view field, std::string_v
                                            const KubeletRoot& root) {
   if (auto valid = check_target_length(field, path); !valid)
     return std::unexpected(std::move(valid.error()));
-  if (auto target = match_any(parts_below(root, path), root)) return *std::move(target);
+  if (auto target = match_any(path, root)) return *std::move(target);
   return fail(Code::kInvalidArgument,
               "{} \"{}\" must be a path of kubelet: {}; HASH is {} of 0-9 and a-f, PV the name of "
               "a PersistentVolume, POD the UID of a pod",
               field, path, fmt::join(accepted_forms(root), ", "), kHashDigits)
       .because(reason::kInvalidTarget)
       .about(field, path);
+}
+
+std::vector<std::string> target_directories(const KubeletRoot& root) {
+  return {root.path + std::string{kPods}, root.path + std::string{kPlugins}};
+}
+
+std::optional<KubeletTarget> target_at_end(std::string_view path, const KubeletRoot& root) {
+  const std::vector<std::string> parts = path_parts(path);
+  for (const TargetForm& form : kTargetForms) {
+    const auto count = std::ranges::count(form.path, '/');
+    if (std::ssize(parts) < count) continue;
+    if (auto target = match(form, {parts.end() - count, parts.end()}, root)) return target;
+  }
+  return std::nullopt;
 }
 
 Status check_kubelet_target(const KubeletTarget& target) {
@@ -148,15 +169,14 @@ Status check_kubelet_target(const KubeletTarget& target) {
 
 MountPlace place_of(const KubeletTarget& target, const KubeletRoot& root) {
   const TargetForm* const form = form_of(target.kind);
-  return {.root = root.path,
-          .parts = form == nullptr ? std::vector<std::string>{} : fill_in(*form, target, root)};
+  if (form == nullptr) return {.root = root.path, .parts = {}};
+  return {.root = root.path + std::string{form->directory}, .parts = fill_in(*form, target, root)};
 }
 
 std::optional<KubeletTarget> published_device(std::string_view path, const KubeletRoot& root) {
-  const std::vector<std::string> parts = parts_below(root, path);
   // The path for the volume "publish" is the target of the volume "dev".
-  if (match_any(parts, root)) return std::nullopt;
-  return match(kPublishedDevice, parts, root);
+  if (match_any(path, root)) return std::nullopt;
+  return match(kPublishedDevice, parts_below(kPublishedDevice, root, path), root);
 }
 
 }  // namespace lvmd::model

@@ -98,7 +98,7 @@ constexpr std::array kOptions = {
     Option{"virtualoriginsize", 0, true},
     Option{"virtualsize", 'V', true},
     Option{"wipesignatures", 'W', true, Effect::kOther},
-    Option{"yes", 'y', false},
+    Option{"yes", 'y', false, Effect::kOther},
     Option{"zero", 'Z', true, Effect::kOther},
 };
 

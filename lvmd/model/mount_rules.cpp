@@ -18,6 +18,10 @@ Failure wrong_target(std::string_view field, std::string_view target, std::strin
 
 }  // namespace
 
+std::string driver_of(std::string_view type) {
+  return std::string{type == "ext2" || type == "ext3" ? "ext4" : type};
+}
+
 std::string path_of(const MountPlace& place) {
   return fmt::format("{}/{}", place.root, fmt::join(place.parts, "/"));
 }

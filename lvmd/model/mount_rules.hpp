@@ -15,6 +15,9 @@ namespace lvmd::model {
 
 inline constexpr std::array<std::string_view, 3> kFileSystems{"ext4", "xfs", "btrfs"};
 
+// The type with which lvmd mounts a file system: ext4 for ext2 and ext3, otherwise `type` itself.
+[[nodiscard]] std::string driver_of(std::string_view type);
+
 // The file system that a blank CSI volume gets if the request names none.
 inline constexpr std::string_view kDefaultFileSystem = "ext4";
 

@@ -11,6 +11,7 @@
 
 #include "lvmd/base/field_reader.hpp"
 #include "lvmd/base/run_program.hpp"
+#include "lvmd/model/device_filter.hpp"
 #include "lvmd/report/report_row.hpp"
 
 namespace lvmd::report {
@@ -206,7 +207,7 @@ std::vector<std::string> report_arguments(std::string_view vg_name, const std::s
                                      "--nosuffix",
                                      "--all",
                                      "--config",
-                                     "backup{backup=0}" + devices};
+                                     "backup{backup=0}" + devices + model::kDefaultReportFormat};
   for (const auto& [part, fields] : kFields)
     arguments.insert(arguments.end(), {"--configreport", part, "-o", fields});
   arguments.emplace_back(vg_name);

@@ -21,9 +21,11 @@ Result<Modules> make_modules(Host& host, const internal::ServerSetup& setup) {
   mounts::ServerModule& mount_module = *mounts;
   modules.push_back(std::move(mounts));
   modules.push_back(transfers::make_server_module(host, setup, backend));
-  if (setup.has_csi())
-    modules.push_back(csi::make_server_module(host, setup, health, backend, mount_module));
-  return Modules{std::move(modules), health};
+  if (!setup.has_csi()) return Modules{std::move(modules), health};
+  auto driver = csi::make_server_module(host, setup, health, backend, mount_module);
+  HealthSource& with_driver = driver->health();
+  modules.push_back(std::move(driver));
+  return Modules{std::move(modules), with_driver};
 }
 
 }  // namespace lvmd::server

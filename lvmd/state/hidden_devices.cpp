@@ -27,7 +27,6 @@
 namespace lvmd::state {
 namespace {
 
-constexpr const char* kSystemDirectory = "/etc/lvm";
 constexpr std::string_view kDefaultFilter = R"(["a|.*|"])";
 // The types of ids in a devices file that a device on a volume can have, besides "devname".
 constexpr std::array<std::string_view, 5> kVirtualIds{"loop_file", "lvmlv_uuid", "crypt_uuid",
@@ -52,9 +51,9 @@ std::vector<std::string> strings_in(const std::string& value) {
   return strings;
 }
 
-std::string without_quotes(std::string text) {
-  std::erase(text, '"');
-  return text;
+std::filesystem::path system_directory() {
+  const char* const configured = std::getenv("LVM_SYSTEM_DIR");  // NOLINT(concurrency-mt-unsafe)
+  return configured != nullptr ? configured : "/etc/lvm";
 }
 
 // The ids by which a devices file can identify the device.
@@ -139,6 +138,11 @@ std::vector<std::string> accepted_nodes(const std::vector<HostDevice>& devices,
 
 }  // namespace
 
+std::string without_quotes(std::string text) {
+  std::erase(text, '"');
+  return text;
+}
+
 std::string setting_in(const std::string& configuration, std::string_view key) {
   const std::string start = fmt::format("{}=", key);
   std::istringstream lines{configuration};
@@ -222,7 +226,7 @@ Status HiddenDevices::copy_configuration(const std::string& devices_file, const 
   std::string name = kCopy;
   if (::mkdtemp(name.data()) == nullptr) return fail_errno(errno, name);
   directory_ = name;
-  const std::filesystem::path system{kSystemDirectory};
+  const std::filesystem::path system = system_directory();
   std::error_code error;
   for (std::filesystem::directory_iterator entry{system, error};
        !error && entry != std::filesystem::directory_iterator{}; entry.increment(error))
@@ -244,7 +248,7 @@ Result<HiddenDevices> HiddenDevices::all_but(const std::vector<HostDevice>& devi
                                              const std::string& configuration) {
   HiddenDevices hidden;
   const std::string name = without_quotes(setting_in(configuration, "devicesfile"));
-  const std::filesystem::path file = std::filesystem::path{kSystemDirectory} / "devices" / name;
+  const std::filesystem::path file = system_directory() / "devices" / name;
   std::error_code error;
   if (setting_in(configuration, "use_devicesfile") != "1" || name.empty() ||
       !std::filesystem::exists(file, error)) {

@@ -43,6 +43,7 @@ class HiddenDevices {
 
 // The value of `key` in lvmconfig's output; empty if there is none. Pure.
 [[nodiscard]] std::string setting_in(const std::string& configuration, std::string_view key);
+[[nodiscard]] std::string without_quotes(std::string text);
 
 // True if LVM's `filter`, a value in lvmconfig's output, accepts a device with these names. An
 // invalid filter accepts nothing. Pure.

@@ -32,7 +32,8 @@ Result<std::vector<std::string>> unmonitored_pools(const std::vector<std::string
   std::vector<std::string> arguments{std::next(lvm.begin()), lvm.end()};
   // Always without hints and with backup=0, as in VgDiscovery.
   const std::string settings = "activation{monitoring=1}backup{backup=0}" +
-                               model::only_devices(devices).value_or(R"(devices{hints="none"})");
+                               model::only_devices(devices).value_or(R"(devices{hints="none"})") +
+                               model::kDefaultReportFormat;
   arguments.insert(arguments.end(),
                    {"lvs", "--noheadings", "-o", "lv_active,lv_name,seg_monitor", "--select",
                     "segtype=thin-pool", "--config", settings, "--nolocking", volume_group});

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/parse_number.hpp"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/base/run_program.hpp"
 #include "lvmd/model/device_filter.hpp"
@@ -28,9 +29,10 @@ std::vector<std::string> as_query(std::vector<std::string> arguments, const std:
   // VG, and no LVM command on this host finds the VG until another device appears.
   // With backup=0, because otherwise vgs writes the copies of the metadata if the backup is out of
   // date, which it must not do without the lock (P-RUN-24).
-  arguments.insert(
-      arguments.end(),
-      {"--config", "global{wait_for_locks=0}backup{backup=0}" + devices, "--nolocking"});
+  arguments.insert(arguments.end(), {"--config",
+                                     "global{wait_for_locks=0}backup{backup=0}" + devices +
+                                         model::kDefaultReportFormat,
+                                     "--nolocking"});
   return arguments;
 }
 
@@ -42,9 +44,9 @@ bool has_timed_out(const Result<ProgramOutput>& printed) {
 
 Result<ProgramOutput> VgDiscovery::run_lvm(std::vector<std::string> arguments,
                                            std::chrono::milliseconds limit,
-                                           std::vector<std::string> environment) const {
+                                           const std::vector<std::string>& environment) const {
   arguments.insert(arguments.begin(), std::next(lvm_.begin()), lvm_.end());
-  return run_program(lvm_.front(), arguments, limit, std::move(environment));
+  return run_program(lvm_.front(), arguments, limit, environment);
 }
 
 Result<std::vector<HostDevice>> VgDiscovery::find_host_devices(
@@ -79,10 +81,30 @@ Result<std::vector<HostDevice>> VgDiscovery::find_host_devices(
   }
 }
 
+Result<ProgramOutput> VgDiscovery::run_lvmconfig(std::chrono::milliseconds limit) {
+  // Whole sections, because lvmconfig fails for a key that its version does not have.
+  auto printed =
+      run_lvm({"lvmconfig", "--type", "full", "devices", "global", "backup", "activation"}, limit);
+  if (!printed) return printed;
+  const auto value = [&printed](std::string_view key) {
+    return without_quotes(setting_in(printed->out, key));
+  };
+  settings_ = {};
+  if (!value("locking_dir").empty()) settings_.locking_dir = value("locking_dir");
+  if (value("archive") != "0") settings_.archive_dir = value("archive_dir");
+  settings_.autoextend_percent =
+      parse_number<unsigned>(value("thin_pool_autoextend_threshold")).value_or(100);
+  return printed;
+}
+
+Status VgDiscovery::refresh_settings() {
+  const auto printed = run_lvmconfig(kDiscoveryLimit);
+  return printed ? Status{} : std::unexpected(printed.error());
+}
+
 Result<ProgramOutput> VgDiscovery::run_vgs(std::vector<HostDevice>& devices,
-                                           std::chrono::milliseconds limit) const {
-  // The whole section, because lvmconfig fails for a key that its version does not have.
-  const auto configuration = run_lvm({"lvmconfig", "--type", "full", "devices"}, limit);
+                                           std::chrono::milliseconds limit) {
+  const auto configuration = run_lvmconfig(limit);
   if (!configuration) return std::unexpected(configuration.error());
   auto found = find_host_devices(configuration->out, limit);
   if (!found) return std::unexpected(found.error());

@@ -31,6 +31,15 @@ template <typename Setup>
 
 inline constexpr std::chrono::seconds kDiscoveryLimit{10};
 
+// The settings of the host's lvm.conf(5) that lvmd needs for its own work.
+struct LvmSettings {
+  std::filesystem::path locking_dir = "/run/lock/lvm";
+  // Empty if LVM writes no archives.
+  std::filesystem::path archive_dir{};
+  // Below 100, LVM creates no thin volume in a pool whose usage is above this percentage.
+  unsigned autoextend_percent = 100;
+};
+
 // Not thread-safe.
 class VgDiscovery {
  public:
@@ -52,6 +61,11 @@ class VgDiscovery {
   //                       not end within `limit`. The caller should try again soon.
   [[nodiscard]] Result<model::VgAccess> ask(std::chrono::milliseconds limit = kDiscoveryLimit);
 
+  // The settings at the last ask() or refresh_settings().
+  [[nodiscard]] const LvmSettings& settings() const { return settings_; }
+  // Reads no device. Keeps the previous settings if LVM fails.
+  [[nodiscard]] Status refresh_settings();
+
   [[nodiscard]] const std::filesystem::path& record() const { return record_; }
   // True if the record has changed since the last query, which should be repeated then.
   [[nodiscard]] bool record_has_changed() const;
@@ -59,16 +73,17 @@ class VgDiscovery {
   void retry_record();
 
  private:
+  [[nodiscard]] Result<ProgramOutput> run_lvmconfig(std::chrono::milliseconds limit);
   // Also returns the devices that LVM was allowed to read, in `devices`.
   [[nodiscard]] Result<ProgramOutput> run_vgs(std::vector<HostDevice>& devices,
-                                              std::chrono::milliseconds limit) const;
+                                              std::chrono::milliseconds limit);
   [[nodiscard]] Result<std::vector<HostDevice>> find_host_devices(
       const std::string& configuration, std::chrono::milliseconds limit) const;
   [[nodiscard]] Result<model::VgAccess> identify(const ProgramOutput& printed,
                                                  const std::vector<HostDevice>& devices);
-  [[nodiscard]] Result<ProgramOutput> run_lvm(std::vector<std::string> arguments,
-                                              std::chrono::milliseconds limit,
-                                              std::vector<std::string> environment = {}) const;
+  [[nodiscard]] Result<ProgramOutput> run_lvm(
+      std::vector<std::string> arguments, std::chrono::milliseconds limit,
+      const std::vector<std::string>& environment = {}) const;
 
   std::string volume_group_;
   std::vector<std::string> lvm_;
@@ -78,6 +93,7 @@ class VgDiscovery {
   // The UUID that the last query has found, while it could not be recorded.
   std::string unrecorded_;
   DeviceProbe probe_;
+  LvmSettings settings_;
   // The devices that did not respond at the last call, and its error.
   std::vector<std::string> hidden_;
   std::optional<Error> failure_;

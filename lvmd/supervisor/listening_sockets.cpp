@@ -24,7 +24,6 @@ namespace lvmd::supervisor {
 namespace {
 
 constexpr mode_t kUmask = 0117;
-constexpr mode_t kFolderUmask = 0027;
 constexpr int kBacklog = 128;
 
 Result<sockaddr_un> address_of(const SocketSpec& spec) {
@@ -78,7 +77,7 @@ Result<std::map<std::string, UniqueFd>> systemd_sockets() {
 
 Status make_folders(const SocketSpec& spec) {
   const std::filesystem::path folder = std::filesystem::path{spec.path}.parent_path();
-  const mode_t before = ::umask(kFolderUmask);
+  const mode_t before = ::umask(~spec.directory_mode & ACCESSPERMS);
   std::error_code error;
   std::filesystem::create_directories(folder, error);
   ::umask(before);
@@ -99,7 +98,7 @@ Status check_passed(const std::map<std::string, UniqueFd>& passed,
     if (std::ranges::find(specs, path, &SocketSpec::path) == specs.end())
       log::warning(
           fmt::format("systemd listens on {}, which lvmd.yaml does not need: clients "
-                      "wait there for an answer; disable the socket's unit",
+                      "wait there for an answer; `lvmd check-config` says what to change",
                       path));
   return {};
 }
@@ -109,7 +108,7 @@ Status check_passed(const std::map<std::string, UniqueFd>& passed,
 Result<UniqueFd> listen_on(const SocketSpec& spec) {
   const auto address = address_of(spec);
   if (!address) return std::unexpected(address.error());
-  if (spec.makes_folders)
+  if (spec.directory_mode != 0)
     if (auto made = make_folders(spec); !made) return std::unexpected(made.error());
   if (auto cleared = clear_stale(spec, *address); !cleared) return std::unexpected(cleared.error());
   UniqueFd fd{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};

@@ -22,8 +22,8 @@ struct SocketSpec {
   std::optional<gid_t> group;
   // The systemd unit that listens there. Empty: systemd need not listen there.
   std::string unit{};
-  // Whether lvmd creates the missing folders of the path, with mode 0750.
-  bool makes_folders = false;
+  // The mode with which lvmd creates the missing directories of the path. 0: it creates none.
+  mode_t directory_mode = 0;
 };
 
 // Creates a listening socket with mode 0660. Replaces the socket file of a process that has ended.

@@ -30,12 +30,12 @@ namespace {
 using lvmd::supervisor::Action;
 using lvmd::supervisor::Options;
 
-// What differs between lvmd.yaml and the systemd unit of this host. lvmd would not start with it.
-std::optional<std::string> problem_with_socket_unit(const lvmd::config::Config& config) {
-  if (!config.csi) return std::nullopt;
-  const auto paths = lvmd::supervisor::paths_of_socket_unit(lvmd::supervisor::kCsiSocketUnit);
+// What differs between lvmd.yaml and a socket unit of this host.
+std::optional<std::string> problem_with(const std::string& unit,
+                                        const std::vector<std::string>& needed) {
+  const auto paths = lvmd::supervisor::paths_of_socket_unit(unit);
   if (!paths) return std::nullopt;
-  return lvmd::supervisor::compare_with_socket_unit(*config.csi, *paths);
+  return lvmd::supervisor::compare_with_socket_unit(unit, needed, *paths);
 }
 
 int check_config(const std::string& path) {
@@ -45,10 +45,26 @@ int check_config(const std::string& path) {
     return 1;
   }
   for (const std::string& warning : parsed->warnings) fmt::print(stderr, "warning: {}\n", warning);
-  if (const auto problem = problem_with_socket_unit(parsed->config)) {
-    fmt::print(stderr, "{}: {}\n", path, *problem);
-    return 1;
-  }
+  const lvmd::config::Config& config = parsed->config;
+  if (const std::string& program = config.lvm_command_prefix.front();
+      !config.is_native() && program.starts_with('/') && ::access(program.c_str(), X_OK) != 0)
+    fmt::print(stderr,
+               "warning: {}: lvm-command-prefix: this host has no program {}: remove the key\n",
+               path, program);
+  for (const auto& [unit, socket] : {std::pair{"lvmd.socket", config.socket_path},
+                                     std::pair{"lvmd-ro.socket", config.read_only_socket_path()}})
+    if (const auto problem = problem_with(unit, {socket}))
+      fmt::print(stderr,
+                 "warning: {}: socket-name: lvmd creates {} itself and refuses connections "
+                 "while it restarts, because {}\n",
+                 path, socket, *problem);
+  if (config.csi)
+    if (const auto problem =
+            problem_with(lvmd::supervisor::kCsiSocketUnit,
+                         {config.csi->socket_path(), config.csi->registration_socket_path()})) {
+      fmt::print(stderr, "{}: csi: lvmd needs other sockets, but {}\n", path, *problem);
+      return 1;
+    }
   fmt::print("{}: ok\n", path);
   return 0;
 }

@@ -12,7 +12,6 @@ namespace {
 // Flags of TopoLVM and its log libraries, which existing units may contain (P-CLI-5).
 constexpr std::array kIgnoredWithValue{"--profiling-bind-address",
                                        "-v",
-                                       "--v",
                                        "--vmodule",
                                        "--stderrthreshold",
                                        "--log_dir",
@@ -79,9 +78,11 @@ Parsed parse_command_line(int argc, const char* const* argv) {
   // An empty group hides the flags from --help.
   const auto note = [&options](const std::string& name) { options.without_effect.push_back(name); };
   app.add_option("--lvm-path", options.lvm_path)->group("");
+  // CLI11 2.4 accepts -v and --v only as two names of one option.
   for (const std::string name : kIgnoredWithValue)
     app.add_option_function<std::vector<std::string>>(
-           name, [note, name](const std::vector<std::string>&) { note(name); })
+           name == "-v" ? name + "," + "--v" : name,
+           [note, name](const std::vector<std::string>&) { note(name); })
         ->expected(1)
         ->group("");
   for (const std::string name : kIgnoredBoolean)

@@ -84,6 +84,13 @@ Status minimal_dev() {
                        nullptr);
 }
 
+Status hide_user_files() {
+  for (const char* const directory : {"/home", "/root", "/run/user", "/tmp", "/var/tmp"})
+    if (::mount("tmpfs", directory, "tmpfs", MS_RDONLY, "mode=0") != 0 && errno != ENOENT)
+      return fail_errno(errno, fmt::format("mount on {}", directory));
+  return {};
+}
+
 // Drops all capabilities except `keep` from the bounding set; not even an exec restores them.
 Status bound_capabilities(std::uint64_t keep) {
   for (unsigned capability = 0; capability <= CAP_LAST_CAP; ++capability) {
@@ -132,6 +139,7 @@ Status confine_server(const Account& account) {
   if (::unshare(CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWNS) != 0)
     return fail_errno(errno, "unshare network, IPC and mount namespaces");
   if (auto done = minimal_dev(); !done) return done;
+  if (auto done = hide_user_files(); !done) return done;
   set_oom_score(kServerRights.oom_score);
   if (auto done = limit_memory(kServerData, kServerStack); !done) return done;
   if (auto done = bound_capabilities(kServerRights.capabilities); !done) return done;

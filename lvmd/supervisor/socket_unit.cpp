@@ -5,7 +5,6 @@
 #include <systemd/sd-bus.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstdlib>
 #include <memory>
@@ -72,17 +71,18 @@ std::optional<std::vector<std::string>> paths_of_socket_unit(const std::string& 
   return paths;
 }
 
-std::optional<std::string> compare_with_socket_unit(const config::CsiSettings& csi,
+std::optional<std::string> compare_with_socket_unit(const std::string& unit,
+                                                    const std::vector<std::string>& needed,
                                                     const std::vector<std::string>& paths) {
-  const std::array needed{csi.socket_path(), csi.registration_socket_path()};
   if (std::ranges::all_of(needed, [&paths](const std::string& path) {
         return std::ranges::find(paths, path) != paths.end();
       }))
     return std::nullopt;
   return fmt::format(
-      "csi: lvmd needs the sockets {}, but {} has {}: run systemctl edit {} and set, below "
-      "[Socket], ListenStream= (empty) and then ListenStream= for each path",
-      fmt::join(needed, " and "), kCsiSocketUnit, fmt::join(paths, " and "), kCsiSocketUnit);
+      "{0} listens on {1}. Write these lines to /etc/systemd/system/{0}.d/paths.conf, and run "
+      "`systemctl daemon-reload` and `systemctl stop lvmd.service {0}` before you start lvmd:\n"
+      "[Socket]\nListenStream=\nListenStream={2}",
+      unit, fmt::join(paths, " and "), fmt::join(needed, "\nListenStream="));
 }
 
 }  // namespace lvmd::supervisor

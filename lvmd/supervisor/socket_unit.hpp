@@ -1,12 +1,9 @@
-// Compares lvmd.yaml's `csi` with the systemd unit of its sockets [P-CLI-10].
+// Compares the sockets of lvmd.yaml with their systemd units [P-CLI-10].
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
-
-#include "lvmd/base/result.hpp"
-#include "lvmd/config/csi_settings.hpp"
 
 namespace lvmd::supervisor {
 
@@ -16,9 +13,10 @@ inline constexpr const char* kCsiSocketUnit = "lvmd-csi.socket";
 // systemd has no such unit, or when there is no systemd. Blocks for at most a few seconds.
 [[nodiscard]] std::optional<std::vector<std::string>> paths_of_socket_unit(const std::string& unit);
 
-// Returns what differs and how to correct it, or nothing. `paths` are those of kCsiSocketUnit.
-// Pure.
+// Returns the drop-in that makes `unit`, which listens on `paths`, listen on `needed`. Absent if it
+// does that already. Pure.
 [[nodiscard]] std::optional<std::string> compare_with_socket_unit(
-    const config::CsiSettings& csi, const std::vector<std::string>& paths);
+    const std::string& unit, const std::vector<std::string>& needed,
+    const std::vector<std::string>& paths);
 
 }  // namespace lvmd::supervisor

@@ -8,10 +8,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
-#include <climits>
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
@@ -87,22 +85,11 @@ void describe_socket(internal::ServerSetup& setup, internal::ListeningSocket::Ki
     if (group) socket.add_group_ids(*group);
 }
 
-// The host's name in lower case, as kubelet's default for the name of its node.
-std::string host_name() {
-  std::array<char, HOST_NAME_MAX + 1> buffer{};
-  if (::gethostname(buffer.data(), buffer.size() - 1) != 0) return {};
-  std::string name{buffer.data()};
-  std::ranges::transform(name, name.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
-  return name;
-}
-
 // The sockets of gRPC, in the order of their descriptions in the setup.
 std::vector<SocketSpec> socket_specs(const config::Config& config, std::optional<gid_t> full_group,
                                      std::optional<gid_t> read_only_group) {
   std::vector<SocketSpec> specs{
-      {.path = config.socket_path, .group = full_group, .unit = "lvmd.socket"},
+      {.path = config.socket_path, .group = full_group, .directory_mode = 0755},
       {.path = config.read_only_socket_path(), .group = read_only_group}};
   if (!config.csi) return specs;
   for (const std::string& path :
@@ -111,7 +98,7 @@ std::vector<SocketSpec> socket_specs(const config::Config& config, std::optional
                      .path = path,
                      .group = std::nullopt,
                      .unit = kCsiSocketUnit,
-                     .makes_folders = true});
+                     .directory_mode = 0750});
   return specs;
 }
 
@@ -121,8 +108,12 @@ void describe_csi(internal::ServerSetup& setup, const config::CsiSettings& csi) 
                   {});
   internal::CsiSetup& message = *setup.mutable_csi();
   message.set_driver_name(csi.driver_name);
-  message.set_node_name(csi.node_name.empty() ? host_name() : csi.node_name);
+  message.set_node_name(csi.node_name);
   message.set_kubelet_root(csi.kubelet_root);
+  std::error_code missing;
+  message.set_resolved_kubelet_root(std::filesystem::canonical(csi.kubelet_root, missing));
+  message.mutable_extra_mount_options()->Assign(csi.extra_mount_options.begin(),
+                                                csi.extra_mount_options.end());
   message.set_endpoint(csi.socket_path());
   message.set_max_volumes(static_cast<std::int64_t>(csi.max_volumes));
 }

@@ -42,6 +42,10 @@ spec:
         # The id of the group lvmd on the nodes, which may use the socket. This is the id that lvmd's
         # package assigns. `getent group lvmd` on a node shows it.
         supplementalGroups: [475]
+        # On a host with SELinux, a container of the default type may not connect to the socket of a
+        # host's service. This type grants no capability and has no effect on other hosts.
+        seLinuxOptions:
+          type: spc_t
         seccompProfile:
           type: RuntimeDefault
       containers:

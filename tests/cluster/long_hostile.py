@@ -3,26 +3,37 @@ docs/protocol.md."""
 
 from __future__ import annotations
 
+from tests.e2e.online_snapshots import CLASS as STORED
 from tests.system.tenant_node import BOOT_DISK, IMAGES, host_state, make_images
 
 from . import objects
 from .claim import Claim
 from .claim_case import MIB, ClaimCase
 from .installation import THIN
-from .stage import VOLUME_GROUP
+from .stage import VOLUME_GROUP, kept
+from .two_nodes_stage import OneNodeStage
 
 _NAMES = ("lvm_same_name", "ext4_boot", "ext4_panic")
 
 
 class Hostile(ClaimCase):
     mode = "Block"
+    limit_seconds = 600.0
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.stage = kept(OneNodeStage)
 
     def test_hostile_images(self) -> None:
         """[P-STATE-10, P-STATE-12]"""
         node = self.stage.node
         node.shell(BOOT_DISK)
         make_images(node, VOLUME_GROUP, *_NAMES)
-        before = host_state(node)
+        neighbour = self.make_claim(THIN, "16Mi", "-neighbour")
+        self.use(neighbour.name, [neighbour])
+        node.shell(f"dd if=/dev/urandom of={_device(neighbour)} bs=1M count=16 conv=fsync")
+        checksum = f"dd if={_device(neighbour)} bs=1M iflag=direct status=none | md5sum"
+        before = host_state(node), node.shell(checksum)
         claims = [self.make_claim(THIN, "16Mi", f"-{number}") for number in range(len(_NAMES))]
         self.use(self.name, claims)
         for name, claim in zip(_NAMES, claims):
@@ -41,19 +52,38 @@ class Hostile(ClaimCase):
                                           objects.of_snapshot(claim.name)))
         copies += [self.make_claim(THIN, "32Mi", f"-{number}-clone", objects.of_claim(claim.name))
                    for number, claim in enumerate(claims)]
+        for number, claim in enumerate(claims):
+            self.create(objects.snapshot(f"{claim.name}-stored", claim.name, STORED))
+            self.wait_for_snapshot(f"{claim.name}-stored")
+            copies.append(self.make_claim(THIN, "32Mi", f"-{number}-from-backup",
+                                          objects.of_snapshot(f"{claim.name}-stored")))
         # kubelet attaches these loop devices to volumes that have the images already.
         self.use(f"{self.name}-copies", copies)
-        for name, claim in zip(_NAMES * 2, copies):
-            node.shell(f"cmp -n 4M {IMAGES}/{name} {_device(claim)}")
-        self.assertEqual(node.shell("losetup -nO BACK-FILE").count("/volumeDevices/"), 9)
+        self.assertEqual((host_state(node), node.shell(checksum)), before)
 
-        node.shell("systemctl restart lvmd.service")
-        self.use(f"{self.name}-neighbour", [self.make_claim(THIN, "16Mi", "-neighbour")])
-        self.assertEqual(host_state(node), before)
+        node.shell("sync")
+        self.stage.cut_power()
+        loops = "losetup -nO BACK-FILE"
+        self.eventually("kubelet has attached each volume again",
+                        lambda: node.shell(loops).count("/volumeDevices/") == 13,
+                        lambda: node.shell(loops))
+        for name, claim in zip(_NAMES * 3, copies):
+            node.shell(f"cmp -n 4M {IMAGES}/{name} {_device(claim)}")
+        self.use(f"{self.name}-new", [self.make_claim(THIN, "16Mi", "-new")])
+        self.assertEqual((host_state(node), node.shell(checksum)), before)
+
+        for pod in (self.name, f"{self.name}-copies"):
+            self.delete_pod(pod)
+        for claim in (*copies, *claims):
+            claim.delete()
+            self.wait_until_removed(claim)
+        self.assertEqual((host_state(node), node.shell(checksum)), before)
 
     def use(self, pod: str, claims: list[Claim]) -> None:
         devices = {f"/dev/claim{number}": claim.name for number, claim in enumerate(claims)}
-        self.run_pod(objects.pod(pod, "sleep infinity", devices, self.mode))
+        manifest = objects.pod(pod, "sleep infinity", devices, self.mode)
+        manifest["spec"]["restartPolicy"] = "Always"
+        self.run_pod(manifest)
 
 
 def _device(claim: Claim) -> str:

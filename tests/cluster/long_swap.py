@@ -78,8 +78,13 @@ class Swap(ClaimCase):
         for writer in writers:
             self.assertEqual(self.host_mounts(writer.device), writer.mounts)
             self.wait_for_published(writer.claim)
+        # As TopoLVM's webhook did before version 0.41.
+        self.stage.plane.kubectl("patch", "pvc", spare.claim.name,
+                                 '--patch={"metadata":{"finalizers":["topolvm.io/pvc"]}}')
+        self.assertIn("topolvm.io/pvc", spare.claim.read()["metadata"]["finalizers"])
         self.run_block(_FINALIZER)
         self.assertNotIn(NODE_FINALIZER, self.node_finalizers())
+        self.assertEqual(spare.claim.read()["metadata"]["finalizers"], ["kubernetes.io/pvc-protection"])
 
         # Nothing is staged.
         self.remove(spare)

@@ -29,8 +29,8 @@ _IMPORT_SECONDS = 900.0
 _ROLL_OUT_SECONDS = 600.0
 # Both are edited, as the document says: the images that the node has, and the class of lvmd.yaml.
 _EDITS = {
-    "csi/kustomization.yaml": ("newName: sig-storage/", "newName: localhost/sig-storage/"),
-    "csi-attach/kustomization.yaml": ("newName: sig-storage/", "newName: localhost/sig-storage/"),
+    "csi/kustomization.yaml": ("newName: registry.k8s.io/sig-storage/", "newName: localhost/sig-storage/"),
+    "csi-attach/kustomization.yaml": ("newName: registry.k8s.io/sig-storage/", "newName: localhost/sig-storage/"),
     "csi/examples/storage-classes.yaml": ("device-class: ssd", "device-class: thick"),
 }
 

@@ -40,6 +40,14 @@ class TwoNodesStage(Stage):
             "url": f"http://{GUEST_VIEW_OF_HOST}:{port}/", "secretName": SECRET}})
 
 
+class OneNodeStage(TwoNodesStage):
+    """The same with the first node only."""
+
+    def _start_nodes(self) -> list[ClusterNode]:
+        self._start_store()
+        return [self._start_node(NODE, "--online-snapshots")]
+
+
 @functools.cache
 def shared() -> TwoNodesStage:
     """The only stage of this process, as `stage.shared`."""

@@ -33,9 +33,11 @@ class Pod(ClusterCase):
         asked = ("create", "--filename=-", "--dry-run=server")
         self.assertIn('restricted volume types (volume "lvmd-socket"',
                       self.refused(*asked, manifest=self.pod(self.spec)))
+        self.assertEqual(self.spec["securityContext"]["seLinuxOptions"], {"type": "spc_t"})
         [container] = self.spec["containers"]
         self.plane.kubectl(*asked, input=json.dumps(self.pod({
-            **self.spec, "volumes": [], "containers": [{**container, "volumeMounts": []}]})))
+            **self.spec, "securityContext": {**self.spec["securityContext"], "seLinuxOptions": {}},
+            "volumes": [], "containers": [{**container, "volumeMounts": []}]})))
 
     def pod(self, spec: dict[str, Any]) -> dict[str, Any]:
         return {"apiVersion": "v1", "kind": "Pod", "spec": spec,

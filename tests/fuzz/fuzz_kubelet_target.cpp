@@ -62,7 +62,8 @@ void fuzz_options(std::string_view text, std::string_view fs_type) {
   std::vector<std::string> again = options->place;
   again.insert(again.end(), options->file_system.begin(), options->file_system.end());
   for (const std::string& option : again)
-    if (std::ranges::any_of(option, [](char c) { return c <= ' ' || c > '~' || c == ','; }))
+    if (!option.contains("context=\"") &&
+        std::ranges::any_of(option, [](char c) { return c <= ' ' || c > '~' || c == ','; }))
       std::abort();
   if (options->read_only) again.emplace_back("ro");
   if (options->context.find_first_of("\"\\ \n") != std::string::npos) std::abort();

@@ -51,10 +51,11 @@ def catch2_cases(text: str) -> Iterator[tuple[str, str]]:
 
 def python_cases(text: str) -> Iterator[tuple[str, str]]:
     for node in ast.walk(ast.parse(text)):
-        if isinstance(node, ast.ClassDef):
+        if isinstance(node, (ast.Module, ast.ClassDef)):
+            prefix = f"{node.name}." if isinstance(node, ast.ClassDef) else ""
             for case in node.body:
                 if isinstance(case, ast.FunctionDef) and case.name.startswith("test_"):
-                    yield f"{node.name}.{case.name}", ast.get_docstring(case) or ""
+                    yield prefix + case.name, ast.get_docstring(case) or ""
 
 
 def cited(text: str) -> set[str]:

@@ -1,12 +1,12 @@
 // csi.v1.Node up to the mounter: refused calls, the mounter's jobs, and calls that compete.
 #include <array>
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "csi.grpc.pb.h"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/csi_node_stage.hpp"
 #include "tests/rpc/rig.hpp"
@@ -75,8 +75,8 @@ constexpr auto kWrong = std::to_array<Wrong>({
     {"another file system",
      [](auto& r) { r.mutable_volume_capability()->mutable_mount()->set_fs_type("vfat"); }, "vfat"},
     {"another mount flag",
-     [](auto& r) { r.mutable_volume_capability()->mutable_mount()->add_mount_flags("suid"); },
-     "suid"},
+     [](auto& r) { r.mutable_volume_capability()->mutable_mount()->add_mount_flags("rbind"); },
+     "rbind"},
     {"a group of the mount",
      [](auto& r) { r.mutable_volume_capability()->mutable_mount()->set_volume_mount_group("7"); },
      "volume_mount_group is not supported"},

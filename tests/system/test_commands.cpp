@@ -1,6 +1,6 @@
 // The commands that a person types: grpcurl through reflection, lvmd's own sub-commands.
-#include <catch2/catch.hpp>
 
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/shell.hpp"
 #include "tests/system/stage.hpp"
@@ -89,21 +89,6 @@ TEST_CASE("lvmd explains itself", "[system]") {
   const Done wrong = shell("lvmd check-config /run/wrong.yaml");
   CHECK(wrong.exit_code == 1);
   CHECK(wrong.output.starts_with("/run/wrong.yaml:3: device-classes[0].default: "));
-}
-
-TEST_CASE("a socket-name that systemd doesn't listen on stops the start, naming both [P-SOCK-7]",
-          "[.][long]") {
-  must("cp /etc/topolvm/lvmd.yaml /run/kept.yaml");
-  must("sed -i 's#socket-name: .*#socket-name: /run/topolvm/other.sock#' /etc/topolvm/lvmd.yaml");
-  const Done restarted = shell("systemctl restart lvmd.service");
-  const std::string journal = output_of("journalctl -u lvmd.service --no-pager -n 30 -o cat");
-  // Stopped first: systemd is about to try again.
-  must("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket");
-  must("cp /run/kept.yaml /etc/topolvm/lvmd.yaml && systemctl reset-failed lvmd.service");
-  must("systemctl start lvmd.socket lvmd-ro.socket && systemctl start lvmd.service");
-  CHECK(restarted.exit_code != 0);
-  CHECK(journal.find("socket-name is /run/topolvm/other.sock, but systemd listens on "
-                     "/run/topolvm/lvmd") != std::string::npos);
 }
 
 TEST_CASE("entries in the journal carry fields [E-SEEN-1]", "[system]") {

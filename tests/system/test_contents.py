@@ -277,10 +277,14 @@ class Contents(unittest.TestCase):
         node.make("linked", 8)
         node.shell(f"mkdir -p /srv/pods && ln -s /srv/pods {pods} && mkdir -p {target} && "
                    f"mkfs.ext4 -q /dev/vg_a/linked && mount /dev/vg_a/linked {target}")
+        node.shell("chown 1000 /srv")
         self.check(self.csi("NodeUnpublishVolume", "linked", target_path=target),
                    "FAILED_PRECONDITION", "symbolic link")
         self.check(self.csi("NodeGetVolumeStats", "linked", volume_path=target),
                    "FAILED_PRECONDITION", "symbolic link")
+        node.shell("chown 0 /srv")
+        self.check(self.csi("NodeUnpublishVolume", "linked", target_path=target))
+        self.assertEqual(node.run("findmnt /dev/vg_a/linked")[0], 1)
         node.shell(f"rm {pods} && mkdir -p {target} && mount /dev/vg_a/linked {target} && "
                    f"mount -t tmpfs cover {pods}")
         self.check(self.csi("NodeUnpublishVolume", "linked", target_path=target),
@@ -312,3 +316,54 @@ class Contents(unittest.TestCase):
                    "FAILED_PRECONDITION", "inside another mount")
         self.assertEqual(node.shell(f"ls {target}"), "lost+found")
         self.check(self.as_member(unmount, target=f"{MOUNTS}/own"))
+
+    @pytest.mark.long
+    def test_a_member_of_the_group_cannot_show_an_image_to_udev(self) -> None:
+        """[P-SOCK-9]"""
+        node, image, restored, clone = self.node, new_id(), new_id(), new_id()
+        for name in (image, restored, "named"):
+            node.make(name, 8)
+        node.shell(f"mkfs.ext4 -q -L BOOT /dev/vg_a/{image}")
+        backup = self.back_up(image)
+        for name, phase in (("named", "PHASE_FAILED"), (restored, "PHASE_SUCCEEDED")):
+            self.check(self.as_member("lvmd.v1.TransferService/StartRestore", id=name, name=name,
+                                      backup_id=backup["id"], device_class="thin", **_REPOSITORY.words()))
+            ended = node.end(node.transfers("Get", {"operation": "OPERATION_RESTORE", "id": name}))
+            self.assertEqual(ended["phase"], phase, ended)
+        self.check(self.clone(restored, clone))
+        for source in (restored, clone):
+            self.check(self.as_member("proto.LVService/CreateLVSnapshot", name="copy", device_class="thin",
+                                      source_volume=source, access_type="rw"), "PERMISSION_DENIED", "UUID")
+        self.assertEqual(node.run("udevadm settle; test -e /dev/disk/by-label/BOOT")[0], 1)
+
+    @pytest.mark.long
+    def test_two_backups_of_one_btrfs_each_have_their_own_files(self) -> None:
+        """[P-XFER-7]"""
+        node = self.node
+        node.make("days", 200)
+        self.check(self.stage("days", "btrfs"))
+        for day in ("monday", "tuesday"):
+            node.shell(f"cd {_staging('days')}; echo {day} >day; head -c 6M /dev/urandom >{day}; sync")
+            node.snapshot("days", day)
+        self.unstage("days")
+        first = node.start("StartBackup", _REPOSITORY, name="monday", device_class="thin")
+        paused = node.shell("until pid=$(pgrep -f '[b]ackup --host=lvmd'); do sleep 0.1; done; "
+                            "kill -STOP $pid; echo $pid")
+        second = node.end(node.start("StartBackup", _REPOSITORY, name="tuesday", device_class="thin"))
+        node.shell(f"kill -CONT {paused}")
+        node.succeed(first)
+        node.make("today", 200)
+        self.assertEqual(self.restore(second, "today")["phase"], "PHASE_SUCCEEDED")
+        self.check(self.stage("today", "btrfs"))
+        self.assertEqual(node.shell(f"cat {_staging('today')}/day"), "tuesday")
+
+    @pytest.mark.long
+    def test_files_that_look_like_a_signature(self) -> None:
+        """[P-MOUNT-4]"""
+        self.node.make("files", 300)
+        self.check(self.stage("files", "xfs"))
+        self.node.write("/run/case/block", b"SKUL\xba\xbe\x00\x02".ljust(4096, b"\0") * 32)
+        self.node.shell(f"for n in 1 2 3 4; do cp /run/case/block {_staging('files')}/$n; sync; done")
+        self.unstage("files")
+        self.assertIn("crypto_LUKS", self.node.shell("wipefs /dev/vg_a/files"))
+        self.check(self.stage("files", "xfs"))

@@ -1,11 +1,11 @@
 // The CSI driver under systemd, as kubelet and an administrator see it.
-#include <catch2/catch.hpp>
 #include <chrono>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "lvmd/base/error.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/mount_stage.hpp"
 #include "tests/system/shell.hpp"
@@ -136,9 +136,8 @@ TEST_CASE("check-config compares csi with lvmd-csi.socket [P-CLI-10]", "[system]
   must(std::string{"sed -i 's#^csi: .*#csi: {kubelet-root: /srv/kubelet}#' "} + kConfig);
   const Done differs = shell(std::string{"lvmd check-config "} + kConfig);
   CHECK(differs.exit_code == 1);
-  CHECK(differs.output.find("lvmd needs the sockets /srv/kubelet/plugins/topolvm.io/csi.sock") !=
-        std::string::npos);
-  CHECK(differs.output.find("systemctl edit lvmd-csi.socket") != std::string::npos);
+  CHECK(differs.output.contains("\nListenStream=/srv/kubelet/plugins/topolvm.io/csi.sock\n"));
+  CHECK(differs.output.contains("lvmd-csi.socket.d/paths.conf"));
 }
 
 TEST_CASE("mounts at kubelet's targets are reported, whoever made them [P-MOUNT-21, P-MOUNT-23]",

@@ -12,14 +12,13 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from tools.vm import host_apt
+from tools.vm import host_apt, hosts
 
 from . import packages, process
 from .errors import DevError
 from .paths import CACHE, ROOT
 from .progress import Progress
 
-_SUITE = "bookworm"
 _INCLUDE = "ca-certificates,git"
 _CLONE = "/root/lvmd"
 # The environment variables and the host's files that configure network access.
@@ -49,6 +48,8 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "into it (without uncommitted changes), runs ./dev CMD there and ends with its exit code. "
         "Only the host's network configuration is copied into it. Needs root.",
     )
+    parser.add_argument("--host", choices=("debian12", "debian13"), default="debian12",
+                        help="the release of the root; default: debian12")
     parser.add_argument("command", nargs=argparse.REMAINDER, metavar="CMD…",
                         help="a subcommand of ./dev with its arguments, e.g. demo")
     parser.set_defaults(run=run)
@@ -62,14 +63,15 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         raise DevError("fresh mounts and changes root: run it as root (sudo ./dev fresh …)")
     packages.ensure("fresh")
     commit = _commit()
-    archive = _archive(progress)
+    suite = hosts.HOSTS[arguments.host].suite
+    archive = _archive(progress, suite)
     work = CACHE / "fresh" / f"run-{os.getpid()}"
     root = work / "root"
     try:
         with progress.step("unpacking the Debian root"):
             root.mkdir(parents=True)
             subprocess.run(["tar", "-xpf", archive, "-C", root, "--numeric-owner"], check=True)
-            _copy_network(root)
+            _copy_network(root, suite)
             _git("bundle", "create", "--quiet", str(root / "root/lvmd.bundle"), "HEAD")
         progress(f"commit {commit[:12]}, in the fresh root: ./dev {' '.join(command)}")
         begin = time.monotonic()
@@ -105,12 +107,12 @@ def _commit() -> str:
     return _git("rev-parse", "HEAD").strip()
 
 
-def _archive(progress: Progress) -> Path:
+def _archive(progress: Progress, suite: str) -> Path:
     """A tar archive of the Debian root, cached for this mmdebstrap and these packages."""
     version = subprocess.run(["mmdebstrap", "--version"], check=True, capture_output=True).stdout
-    sources, settings = host_apt.sources(_SUITE), host_apt.settings()
-    key = hashlib.sha256(version + f"{_SUITE}{_INCLUDE}{sources}".encode()).hexdigest()[:12]
-    path = CACHE / "fresh" / f"{_SUITE}-{key}.tar"
+    sources, settings = host_apt.sources(suite), host_apt.settings()
+    key = hashlib.sha256(version + f"{suite}{_INCLUDE}{sources}".encode()).hexdigest()[:12]
+    path = CACHE / "fresh" / f"{suite}-{key}.tar"
     if path.exists():
         return path
     unfinished = CACHE / "fresh" / f"unfinished-{os.getpid()}"
@@ -121,7 +123,7 @@ def _archive(progress: Progress) -> Path:
         listed.write_text(sources, encoding="utf-8")
         process.logged(
             "making a minimal Debian root",
-            ["mmdebstrap", "--variant=apt", f"--include={_INCLUDE}", f"--aptopt={conf}", _SUITE, made,
+            ["mmdebstrap", "--variant=apt", f"--include={_INCLUDE}", f"--aptopt={conf}", suite, made,
              *([listed] if sources else [])], progress, log_name="fresh-root")
         made.rename(path)
     finally:
@@ -129,8 +131,8 @@ def _archive(progress: Progress) -> Path:
     return path
 
 
-def _copy_network(root: Path) -> None:
-    if sources := host_apt.sources(_SUITE):
+def _copy_network(root: Path, suite: str) -> None:
+    if sources := host_apt.sources(suite):
         (root / "etc/apt/sources.list").write_text(sources, encoding="utf-8")
     (root / "etc/apt/apt.conf.d/90host").write_text(host_apt.settings(), encoding="utf-8")
     copies = [(Path("/") / name, root / name) for name in _FILES]

@@ -14,6 +14,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from tools.vm import hosts
+
 from . import build, process, vm_session
 from .errors import DevError
 from .paths import LOGS, ROOT
@@ -74,7 +76,7 @@ class Runner:
         """Prepares what needs no build: the VM and Go programs. `run` calls it if it was not
         called."""
         if "vm" in part.groups:
-            vm_session.snapshot(self.progress, part.node)
+            vm_session.snapshot(self.progress, part.node, part.host)
             vm_session.prepare_programs(self.progress)
         for program in part.needs:
             vm_session.go_program(program, self.progress)
@@ -83,9 +85,9 @@ class Runner:
         """Builds and installs what the part needs, once, because other parts may use the result."""
         install = vm_session.install_tree if "vm" in part.groups else build.install_tree
         with self._making:
-            if "vm" in part.groups and (vm_session.snapshot, part.node) not in self._made:
-                vm_session.snapshot(self.progress, part.node)
-                self._made.add((vm_session.snapshot, part.node))
+            if "vm" in part.groups and (part.node, part.host) not in self._made:
+                vm_session.snapshot(self.progress, part.node, part.host)
+                self._made.add((part.node, part.host))
             if "build" not in part.groups:
                 return
             if part.variant not in self._made:
@@ -170,7 +172,8 @@ def _pytest(part: Part, *options: str) -> list[str]:
 
 def _environment(part: Part) -> dict[str, str]:
     return process.environment() | dict(part.variant.environment) | {
-        "LVMD_SUITE": part.name, "LVMD_VM_PROCESSORS": str(part.processors)}
+        "LVMD_SUITE": part.name, "LVMD_VM_PROCESSORS": str(part.processors),
+        hosts.VARIABLE: part.host or hosts.selected().name}
 
 
 def _ended(child: subprocess.Popen[bytes], limit: float) -> int | None:

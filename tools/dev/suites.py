@@ -39,6 +39,8 @@ class Part:
     variant: Variant = GCC
     node: bool = False
     """Its VM is the node of a cluster (`tools/vm/cluster`)."""
+    host: str = ""
+    """The distribution of its VM (`tools/vm/hosts.py`), if not that of `--host`."""
     processors: int = 2
     """The processors of a VM that `tests/e2e` or `tests/cluster` starts. Other VMs have two. One takes
     less time (ADR 15)."""
@@ -89,6 +91,7 @@ _UNIT, _RPC, _SYSTEM, _EXTERNAL = (
     "tests/system/external-tests")
 # Their cases wait for time limits: disks and processes that hang.
 _ISOLATION = ("tests/system/test_isolation.py",)
+_LIFE_CYCLE = ("tests/system/test_life_cycle.py",)
 _SANITY = ("tests/cluster/test_sanity.py",)
 # Files that take about half of the time of their suite; all other files are the second half.
 _TRANSFERS = ("tests/system/test_transfers.py",)
@@ -120,7 +123,8 @@ SUITES = (
         Part("system-external", program=_EXTERNAL, minutes=20, groups=_VM, waits=True),
         Part("system-transfers", _TRANSFERS, 30, _VM, needs=_STORES),
         Part("system-node", ("tests/system/test_*.py",), 50, _VM,
-             without=(*_TRANSFERS, *_ISOLATION)),
+             without=(*_TRANSFERS, *_ISOLATION, *_LIFE_CYCLE)),
+        Part("system-debian13", _LIFE_CYCLE, 10, _VM, host="debian13"),
         Part("system-isolation", _ISOLATION, 15, _VM, waits=True),
     ), side_by_side=True),
     Suite("e2e", (
@@ -134,13 +138,18 @@ SUITES = (
 _LONG_TRANSFERS = ("tests/system/long_transfer*.py", "tests/system/long_stores.py")
 _LONG_RECOVERY = ("tests/system/long_recovery.py",)
 _LONG_HOSTILE = ("tests/system/long_hostile.py",)
+_LONG_SETUPS = ("tests/system/long_setups.py",)
+_LONG_PACKAGES = ("tests/system/long_packages.py",)
 
 LONG = Suite("long", (
     Part("long-node", ("tools/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
-         needs=_STORES, without=(*_LONG_TRANSFERS, *_LONG_RECOVERY, *_LONG_HOSTILE)),
+         needs=_STORES, without=(*_LONG_TRANSFERS, *_LONG_RECOVERY, *_LONG_HOSTILE, *_LONG_SETUPS,
+                                 *_LONG_PACKAGES)),
+    Part("long-setups", _LONG_SETUPS, 60, _VM),
+    Part("long-packages", _LONG_PACKAGES, 120, ("vm", "e2e", "package"), needs=("topolvm-lvmd",)),
     Part("long-hostile", _LONG_HOSTILE, 60, _VM),
-    Part("long-hostile-cluster", ("tests/cluster/long_hostile.py",), 20, _E2E, needs=_CLUSTER,
-         node=True),
+    Part("long-hostile-cluster", ("tests/cluster/long_hostile.py",), 40, _E2E,
+         needs=(*_CLUSTER, "rest-server"), node=True),
     Part("long-recovery", _LONG_RECOVERY, 90, _VM),
     Part("long-transfers", _LONG_TRANSFERS, 240, _VM, needs=_STORES),
     Part("long-torture", ("tests/torture/long_*.py",), 90, _VM),

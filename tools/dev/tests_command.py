@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import argparse
+import os
 import threading
 from collections.abc import Sequence
 from dataclasses import replace
+
+from tools.vm import hosts
 
 from . import packages
 from .errors import DevError
@@ -32,6 +35,9 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
     parser.add_argument("-k", dest="pattern", default="", metavar="EXPR",
                         help="run only cases whose name contains EXPR, or that match it: pytest's "
                         "expressions, such as 'transfer and not kill'")
+    parser.add_argument("--host", choices=hosts.HOSTS,
+                        help="the distribution in the VM; default: this machine's. Without --suite, "
+                        "runs only the suite system")
     parser.add_argument("--all", action="store_true",
                         help=f"run every suite, including {LONG.name}, which takes hours")
     parser.add_argument("--list", action="store_true", help="only print the names of the cases")
@@ -39,6 +45,11 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
+    if arguments.host:
+        if hosts.native().suite not in ("bookworm", hosts.HOSTS[arguments.host].suite):
+            raise DevError(f"programs that are built here do not run on {arguments.host}: use Debian 12")
+        os.environ[hosts.VARIABLE] = arguments.host
+        arguments.suite = arguments.suite or ["system"]
     everything = arguments.all or (arguments.list and not arguments.suite)
     suites = list(ALL) if everything else named(arguments.suite)
     packages.ensure(*sorted({group for suite in suites for group in suite.groups}))

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import os
+import re
 import shutil
+import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from tools import vm
 from tools.go import build as go_tools
-from tools.vm import cluster
+from tools.vm import cluster, hosts
 
 from . import build, packages, process
 from .build import Tree
@@ -19,6 +23,9 @@ from .progress import Progress
 
 # The Go programs of the VM. restic is where lvmd expects it.
 _PROGRAMS = {"grpcurl": "/usr/local/bin/grpcurl", "restic": "/usr/bin/restic"}
+_OWN_LIBRARY = re.compile(
+    r"\t(lib(?:absl_|address_sorting|cares|fmt|gpr|grpc|prometheus|protobuf|re2|upb|yaml-cpp)\S*)"
+    r" => (\S+)")
 _ERRORS = (vm.AgentError, vm.BuildError, vm.QemuError, vm.CommandFailed)
 
 
@@ -41,11 +48,13 @@ def installed_vm(progress: Progress, share: Path | None = None,
         raise DevError(f"the test VM: {error}") from error
 
 
-def snapshot(progress: Progress, node: bool = False) -> vm.Snapshot:
+def snapshot(progress: Progress, node: bool = False, host: str = "") -> vm.Snapshot:
     """The saved VM, or with `node` the saved node of a cluster. Makes it if there is no current
-    one."""
+    one. `host`: a name of `hosts.HOSTS`; by default the selected one."""
     packages.ensure("vm")
-    variant = cluster.variant(go_program("kubelet", progress)) if node else None
+    variant = cluster.variant(go_program("kubelet", progress)) if node else vm.Variant()
+    if host:
+        variant = replace(variant, host=hosts.HOSTS[host])
     try:
         with progress.step("looking for the node of a cluster" if node else
                            "looking for the test VM"):
@@ -77,4 +86,16 @@ def install_tree(progress: Progress, tree: Tree = Tree()) -> Path:
             installed = path / place.lstrip("/")
             installed.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(go_program(name, progress), installed)
+    _add_libraries(path)
     return path
+
+
+def _add_libraries(tree: Path) -> None:
+    """Adds the libraries that a package has linked in, so that the build runs on every host."""
+    programs = [path for path in tree.rglob("*") if path.is_file() and os.access(path, os.X_OK)]
+    # ldd fails for scripts and static programs.
+    listed = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=False).stdout
+    directory = tree / "usr/local/lib"
+    directory.mkdir(parents=True, exist_ok=True)
+    for name, path in set(_OWN_LIBRARY.findall(listed)):
+        shutil.copyfile(path, directory / name)

@@ -24,7 +24,9 @@ constexpr std::chrono::seconds kRefillDelay{1};
 // Absent: lvmd is no CSI driver.
 std::optional<model::KubeletRoot> kubelet_root(const config::Config& config) {
   if (!config.csi) return std::nullopt;
-  return model::KubeletRoot{.path = config.csi->kubelet_root, .driver = config.csi->driver_name};
+  return model::KubeletRoot{.path = config.csi->kubelet_root,
+                            .driver = config.csi->driver_name,
+                            .extra_mount_options = config.csi->extra_mount_options};
 }
 
 class SupervisorModule final : public supervisor::Module {

@@ -75,12 +75,11 @@ Status check_usage(const internal::GetUsage& usage, const JobLimits& limits) {
 }
 
 Status check_flags(const google::protobuf::RepeatedPtrField<std::string>& flags,
-                   const std::string& fs_type) {
+                   const std::string& fs_type, const model::KubeletRoot& kubelet) {
   if (!fs_type.empty())
     if (auto valid = model::check_file_system("fs_type", fs_type); !valid) return valid;
   const std::vector<std::string> list{flags.begin(), flags.end()};
-  const auto options = model::parse_csi_options(
-      list, fs_type.empty() ? model::kDefaultFileSystem : std::string_view{fs_type});
+  const auto options = model::parse_csi_options(list, fs_type, kubelet.extra_mount_options);
   return options ? Status{} : std::unexpected(options.error());
 }
 
@@ -91,7 +90,7 @@ Status check_stage(const internal::StageVolume& stage, const JobLimits& limits) 
           check_kubelet(stage.target(), limits, {TargetKind::kStaging, TargetKind::kBlockStaging});
       !valid)
     return valid;
-  return check_flags(stage.mount_flags(), stage.fs_type());
+  return check_flags(stage.mount_flags(), stage.fs_type(), *limits.kubelet);
 }
 
 Status check_publish(const internal::PublishVolume& publish, const JobLimits& limits) {
@@ -104,7 +103,7 @@ Status check_publish(const internal::PublishVolume& publish, const JobLimits& li
   if (publish.target().kind() == internal::KubeletTarget::POD_MOUNT) {
     if (auto valid = check_kubelet(publish.staging(), limits, {TargetKind::kStaging}); !valid)
       return valid;
-    return check_flags(publish.mount_flags(), publish.fs_type());
+    return check_flags(publish.mount_flags(), publish.fs_type(), *limits.kubelet);
   }
   if (publish.has_staging() || !publish.fs_type().empty() || !publish.mount_flags().empty())
     return fail(Code::kInvalidArgument, "a published device with fields of a file system");

@@ -1,12 +1,18 @@
 #include "lvmd/mounts/mounter/btrfs.hpp"
 
+#include <endian.h>
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <linux/btrfs.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <string>
+
+#include "lvmd/base/files.hpp"
 
 namespace lvmd::mounts::mounter::btrfs {
 namespace {
@@ -35,7 +41,72 @@ Result<Member> member(const MountedFileSystem& mounted) {
               mounted.volume.name);
 }
 
+// Offsets in the superblock, from "On-disk Format" of the btrfs documentation.
+constexpr off_t kSuperblock = 0x10000;
+constexpr std::size_t kSuperblockSize = 0x1000;
+constexpr std::size_t kFsid = 0x20;
+constexpr std::size_t kDeviceCount = 0x88;
+constexpr std::size_t kIncompatibleFeatures = 0xbc;
+constexpr std::size_t kMetadataUuid = 0x23b;
+
+// The CRC-32C, in the byte order of the disk.
+std::string checksum(std::string_view bytes) {
+  std::uint32_t crc = ~0U;
+  for (const char byte : bytes) {
+    crc ^= static_cast<unsigned char>(byte);
+    for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1U) ^ ((crc & 1U) != 0 ? 0x82f63b78U : 0U);
+  }
+  crc = htole32(~crc);
+  return {reinterpret_cast<const char*>(&crc), sizeof crc};
+}
+
+std::uint64_t number_at(const std::string& superblock, std::size_t offset) {
+  std::uint64_t value = 0;
+  std::memcpy(&value, &superblock[offset], sizeof value);
+  return le64toh(value);
+}
+
+// `uuid` ends with the 32 random characters of the LV's UUID.
+std::string fsid_for(std::string_view uuid) {
+  std::string fsid;
+  for (std::size_t left_out = 0; fsid.size() < BTRFS_FSID_SIZE; left_out += 8)
+    fsid += checksum(uuid.substr(0, uuid.size() - left_out));
+  return fsid;
+}
+
 }  // namespace
+
+// As `btrfstune -m`, but without a transaction, after which the kernel would refuse the log tree
+// that the snapshot of a mounted btrfs can have. The kernel updates the other superblocks.
+Result<bool> set_fsid(const OpenVolume& volume, NewFsid kind) {
+  if (volume.read_only || volume.uuid.size() < 32) return false;
+  const UniqueFd fd{::open(volume.path.c_str(), O_RDWR | O_EXCL | O_CLOEXEC)};
+  if (!fd && errno == EBUSY) return false;
+  if (!fd) return fail_errno(errno, volume.path);
+  auto read = read_at(fd.get(), kSuperblock, kSuperblockSize, volume.path);
+  if (!read) return std::unexpected(read.error());
+  std::string& superblock = *read;
+  std::string fsid = fsid_for(volume.uuid);
+  if (kind == NewFsid::kRandom && ::getentropy(fsid.data(), fsid.size()) != 0)
+    return fail_errno(errno, "getentropy");
+  if (superblock.size() != kSuperblockSize ||
+      !superblock.starts_with(checksum(superblock.substr(kFsid))) ||
+      number_at(superblock, kDeviceCount) != 1 || superblock.substr(kFsid, fsid.size()) == fsid)
+    return false;
+  // The blocks of the trees keep the first fsid, as the "metadata UUID".
+  if (const std::uint64_t features = number_at(superblock, kIncompatibleFeatures);
+      (features & BTRFS_FEATURE_INCOMPAT_METADATA_UUID) == 0) {
+    superblock.replace(kMetadataUuid, fsid.size(), superblock.substr(kFsid, fsid.size()));
+    const std::uint64_t changed = htole64(features | BTRFS_FEATURE_INCOMPAT_METADATA_UUID);
+    std::memcpy(&superblock[kIncompatibleFeatures], &changed, sizeof changed);
+  }
+  superblock.replace(kFsid, fsid.size(), fsid);
+  superblock.replace(0, sizeof(std::uint32_t), checksum(superblock.substr(kFsid)));
+  if (auto written = write_all_at(fd.get(), superblock, kSuperblock, volume.path); !written)
+    return std::unexpected(written.error());
+  if (::fsync(fd.get()) != 0) return fail_errno(errno, volume.path);
+  return true;
+}
 
 Result<FileSystemSize> measure(const MountedFileSystem& mounted) {
   const auto found = member(mounted);

@@ -1,4 +1,5 @@
-// A mounted btrfs. Of a file system on several devices, all of this concerns the volume's device.
+// The btrfs on a volume. Of a file system on several devices, all of this concerns the volume's
+// device.
 #pragma once
 
 #include <array>
@@ -9,6 +10,14 @@
 #include "lvmd/mounts/mounter/file_system_size.hpp"
 
 namespace lvmd::mounts::mounter::btrfs {
+
+// kOfVolume follows from the volume's UUID.
+enum class NewFsid { kOfVolume, kRandom };
+
+// Changes the fsid of the file system, so that the kernel mounts it beside a copy [P-MOUNT-26].
+// Returns false and writes nothing if it has that fsid already, is in use or read-only, has several
+// devices, or has no valid CRC-32C checksum.
+[[nodiscard]] Result<bool> set_fsid(const OpenVolume& volume, NewFsid kind);
 
 // Returns what the file system uses of the volume. Internal when the volume is not one of its
 // devices.

@@ -23,10 +23,10 @@ Failure other_content(const OpenVolume& volume, const std::string& there, std::s
       .with(key::kExisting, there);
 }
 
-Result<std::optional<probe::NotBlank>> patiently_why_not_blank(const std::string& path) {
+Result<std::optional<probe::NotBlank>> patiently_why_not_blank(const OpenVolume& volume) {
   const auto end = std::chrono::steady_clock::now() + kFormatPatience;
   for (;;) {
-    auto why = probe::why_not_blank(path);
+    auto why = probe::why_not_blank(volume.path, volume.may_hold_old_data);
     if (!why || !*why || !(*why)->in_use || std::chrono::steady_clock::now() >= end) return why;
     std::this_thread::sleep_for(kFormatInterval);
   }
@@ -37,8 +37,11 @@ Result<Content> content(const OpenVolume& volume, const std::string& wanted) {
   const auto found = probe::leading_signatures(volume.path);
   if (!found) return std::unexpected(found.error());
   std::set<std::string> types;
-  for (const probe::Signature& signature : *found) types.insert(signature.type);
+  for (const probe::Signature& signature : *found) types.insert(model::driver_of(signature.type));
   if (types.empty()) return Content{};
+  // The files of an XFS can lie in its first MiB, and look like anything.
+  if (volume.content.mode != model::VolumeMode::kBlock && types.contains(volume.content.fs_type))
+    types = {volume.content.fs_type};
   std::string there = fmt::format("{}", fmt::join(types, " and "));
   if (types.size() > 1)
     return other_content(volume, there,
@@ -58,17 +61,27 @@ std::string_view repair_command(std::string_view fs_type) {
   return fs_type == "btrfs" ? "btrfs rescue super-recover" : "e2fsck";
 }
 
+std::string how_to_format(const OpenVolume& volume, const ContentSpec& spec) {
+  const std::string new_type = spec.fs_type.empty() ? "ext4" : spec.fs_type;
+  return fmt::format("To discard its data and format it on purpose, run `mkfs.{} {} {}`", new_type,
+                     new_type == "ext4" ? "-F -m 0" : "-f", volume.path);
+}
+
 // `type` is that of the lost file system, and empty for a raw block volume.
 Failure used_before(const OpenVolume& volume, std::string_view type, const ContentSpec& spec) {
-  const std::string new_type = spec.fs_type.empty() ? "ext4" : spec.fs_type;
-  const std::string to_format =
-      fmt::format("To discard its data and format it on purpose, run `mkfs.{} {} {}`", new_type,
-                  new_type == "ext4" ? "-F -m 0" : "-f", volume.path);
+  const std::string to_format = how_to_format(volume, spec);
   if (type.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} was used as a raw block device, so lvmd does not format it. {}",
                 volume.name, to_format)
         .because(reason::kVolumeNotBlank);
+  if (volume.may_hold_old_data && !volume.content.was_used())
+    return fail(Code::kFailedPrecondition,
+                "volume {} has the remains of a file system ({}), so lvmd does not format it. If a "
+                "pod has used the volume, repair it with `{} {}`. If none has, they are from an "
+                "earlier volume. {}",
+                volume.name, type, repair_command(type), volume.path, to_format)
+        .because(reason::kFileSystemDamaged);
   return fail(Code::kFailedPrecondition,
               "volume {} had a file system ({}) whose superblock is gone, so lvmd does not format "
               "it. "
@@ -98,17 +111,16 @@ Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& s
                 "volume {} is blank and read-only: lvmd cannot create a file system on it",
                 volume.name)
         .because(reason::kVolumeBlank);
-  const auto why = patiently_why_not_blank(volume.path);
+  const auto why = patiently_why_not_blank(volume);
   if (!why) return std::unexpected(why.error());
   if (*why) {
     // A program of a mounter that has died may have finished in the meantime.
     if (const auto by_now = content(volume, spec.fs_type); !by_now || !by_now->fs_type.empty())
       return by_now;
     return fail(Code::kFailedPrecondition,
-                "volume {} is not provably blank, so lvmd does not format it: {}: {}", volume.name,
+                "volume {} is not provably blank, so lvmd does not format it: {}. {}", volume.name,
                 (*why)->why,
-                (*why)->in_use ? "end the program that uses it"
-                               : "if its content is not needed, zero its first MiB")
+                (*why)->in_use ? "End the program that uses it" : how_to_format(volume, spec))
         .because(reason::kVolumeNotBlank);
   }
   failpoint("mounter.blank");

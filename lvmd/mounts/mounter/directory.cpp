@@ -59,7 +59,54 @@ Status check_not_mounted(int directory, const std::string& path) {
   return unusable(path, "is a mount point, and a target must not lie inside another mount");
 }
 
+// True if only root can replace the entry `path` of its directory.
+bool only_root_changes(const fs::path& path) {
+  struct stat parent{};
+  struct stat entry{};
+  if (::stat(path.parent_path().c_str(), &parent) != 0 || ::lstat(path.c_str(), &entry) != 0)
+    return false;
+  // The bits of the group also limit an ACL.
+  const bool others_write = (parent.st_mode & (S_IWGRP | S_IWOTH)) != 0;
+  return parent.st_uid == 0 &&
+         (!others_write || ((parent.st_mode & S_ISVTX) != 0 && entry.st_uid == 0));
+}
+
+// Follows the link as the kernel does, and checks each step.
+Status check_link(const fs::path& link, int depth = 0) {
+  constexpr int kMaxDepth = 8;
+  std::error_code error;
+  const fs::path target = fs::read_symlink(link, error);
+  if (error || depth > kMaxDepth || !fs::exists(link, error))
+    return unusable(link, "is a symbolic link that leads nowhere");
+  if (!only_root_changes(link))
+    return unusable(link, "is a symbolic link that a user other than root can change");
+  fs::path path = target.is_absolute() ? target.root_path() : link.parent_path();
+  for (const fs::path& part : target.relative_path()) {
+    if (part.empty() || part == ".") continue;
+    path /= part;
+    if (fs::is_symlink(path, error)) {
+      if (auto trusted = check_link(path, depth + 1); !trusted) return trusted;
+    } else if (part != ".." && !only_root_changes(path)) {
+      return unusable(
+          link,
+          fmt::format("is a symbolic link through {}, which a user other than root can replace",
+                      path.string()));
+    }
+  }
+  return {};
+}
+
 }  // namespace
+
+Status check_links(const std::string& root, const std::string& directory) {
+  fs::path path = root;
+  for (const std::string& part : model::path_parts(directory.substr(root.size()))) {
+    path /= part;
+    if (std::error_code missing; fs::is_symlink(path, missing))
+      if (auto trusted = check_link(path); !trusted) return trusted;
+  }
+  return {};
+}
 
 Result<std::string> resolved_root(const std::string& root, Missing missing) {
   std::error_code error;

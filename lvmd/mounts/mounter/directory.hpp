@@ -36,6 +36,11 @@ enum class Missing { kCreate, kCreateLast, kLeave };
 // Creates a missing root with Missing::kCreate; otherwise NotFound.
 [[nodiscard]] Result<std::string> resolved_root(const std::string& root, Missing missing);
 
+// Checks the symbolic links between `root` and `directory`, which lies below it and need not exist.
+// FailedPrecondition if a link leads nowhere, or if a user other than root could change where it
+// leads.
+[[nodiscard]] Status check_links(const std::string& root, const std::string& directory);
+
 // Opens the directory that contains the last part of the path. `fd` of the result is empty: the
 // last part may be missing or of any kind. Errors as those of open_directory().
 [[nodiscard]] Result<Entry> open_parent(const model::MountPlace& place, Missing missing);

@@ -6,6 +6,7 @@
 
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/kubelet.hpp"
+#include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/growing.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/mounting.hpp"
@@ -38,7 +39,13 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
   const model::KubeletRoot kubelet = ipc::from_proto(job.kubelet());
   // The file system of a volume is the same, whoever has mounted it.
   std::vector<std::string> all_roots = roots;
-  if (job.has_kubelet()) all_roots.push_back(kubelet.path);
+  if (job.has_kubelet())
+    for (std::string& directory : model::target_directories(kubelet))
+      all_roots.push_back(std::move(directory));
+  if (job.has_stage() || job.has_publish() || job.usage().has_kubelet_target() ||
+      job.unmount().has_kubelet_target())
+    for (const std::string& directory : model::target_directories(kubelet))
+      if (auto trusted = check_links(kubelet.path, directory); !trusted) return trusted;
   switch (job.job_case()) {
     case internal::MountJob::kMount:
       return put(mount_volume(job.mount(), roots), *reply.mutable_mounts());

@@ -14,8 +14,10 @@
 #include <utility>
 
 #include "lvmd/base/failpoint.hpp"
+#include "lvmd/base/files.hpp"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/mounts/mounter/bind.hpp"
+#include "lvmd/mounts/mounter/btrfs.hpp"
 #include "lvmd/mounts/mounter/checking.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/lock.hpp"
@@ -162,11 +164,20 @@ class Mounting {
   // elsewhere by now.
   Result<bool> mount_device(const Entry& directory) const {
     const auto arguments = mounts::mount_arguments(spec(fs_type_));
+    bool may_change_fsid = fs_type_ == "btrfs" && !read_only_;
+    if (may_change_fsid && volume_.snapshot)
+      if (auto changed = btrfs::set_fsid(volume_, btrfs::NewFsid::kOfVolume); !changed)
+        return changed;
     const auto end = std::chrono::steady_clock::now() + kFormatPatience;
     while (::mount(volume_.path.c_str(), path_of(directory.fd.get()).c_str(), fs_type_.c_str(),
                    arguments.flags, arguments.data.c_str()) != 0) {
       const int error = errno;
-      if (error == ENOENT) return false;
+      // The kernel also returns ENOENT for a subvolume that does not exist.
+      if (error == ENOENT && !is_named(directory.fd.get(), directory.path)) return false;
+      // A copy that was restored from blocks, or whose source is gone.
+      if (error == EEXIST && std::exchange(may_change_fsid, false) && request_.duplicate_uuid &&
+          btrfs::set_fsid(volume_, btrfs::NewFsid::kRandom).value_or(false))
+        continue;
       // A program of a mounter that has died still formats the volume.
       if (error != EBUSY || is_mounted() || std::chrono::steady_clock::now() >= end)
         return refused(error);

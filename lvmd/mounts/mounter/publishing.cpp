@@ -1,6 +1,5 @@
 #include "lvmd/mounts/mounter/publishing.hpp"
 
-#include <array>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -53,8 +52,7 @@ Result<internal::MountedVolume> publish_file_system(const internal::PublishVolum
   const auto staging = ipc::from_proto(job.staging());
   if (!staging) return std::unexpected(staging.error());
   const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
-  auto options = model::parse_csi_options(
-      flags, job.fs_type().empty() ? model::kDefaultFileSystem : std::string_view{job.fs_type()});
+  auto options = model::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options);
   if (!options) return std::unexpected(std::move(options.error()));
   const model::MountPlace place = place_of(target, kubelet);
   const model::MountPlace from = place_of(*staging, kubelet);
@@ -76,8 +74,7 @@ Result<internal::MountedVolume> publish_file_system(const internal::PublishVolum
 // Fails if a target of kubelet for another pod has the volume.
 Status check_no_other_pod(const OpenVolume& volume, const model::KubeletTarget& target,
                           const model::KubeletRoot& kubelet) {
-  const std::array roots{kubelet.path};
-  const auto mounts = mounts_below_roots(roots);
+  const auto mounts = mounts_below_roots(model::target_directories(kubelet));
   if (!mounts) return std::unexpected(mounts.error());
   for (const MountBelow& mount : *mounts) {
     const auto other = model::parse_kubelet_target("target", mount.target, kubelet);

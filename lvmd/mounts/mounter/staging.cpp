@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <optional>
 #include <string>
@@ -28,13 +27,17 @@ constexpr mode_t kNewRoot = 0755;
 constexpr mode_t kSharedRoot = 02777;
 
 // Completes what a new mount needs. `mount` is the staging mount.
-Status complete(const OpenVolume& volume, const MountBelow& mount, const std::string& root) {
-  const std::array roots{root};
+Status complete(const OpenVolume& volume, const MountBelow& mount,
+                const model::KubeletRoot& kubelet) {
+  const std::vector<std::string> roots = model::target_directories(kubelet);
   const auto table = mount_table();
   if (!table) return std::unexpected(table.error());
-  // Once pods use the volume, the mode is theirs.
-  const bool is_only_mount =
-      std::ranges::count(**table, std::optional{volume.number}, &mounts::MountPoint::device) == 1;
+  // Once pods use the volume, the mode is theirs. If kubelet's directory is a bind mount, the
+  // kernel repeats the staging mount at the source of that.
+  const bool is_only_mount = std::ranges::none_of(**table, [&](const mounts::MountPoint& other) {
+    return other.device == volume.number && model::target_at_end(other.target, kubelet) !=
+                                                model::target_at_end(mount.target, kubelet);
+  });
   if (is_only_mount) {
     const auto opened = open_mount(mount, volume, roots);
     if (!opened) return std::unexpected(opened.error());
@@ -53,13 +56,15 @@ Result<MountRequest> request_of(const internal::StageVolume& job,
   const std::string new_type{job.fs_type().empty() ? model::kDefaultFileSystem
                                                    : std::string_view{job.fs_type()}};
   const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
-  auto options = model::parse_csi_options(flags, new_type);
+  auto options = model::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options);
   if (!options) return std::unexpected(std::move(options.error()));
   const model::MountPlace place = place_of(target, kubelet);
   return MountRequest{.target = path_of(place),
                       .place = place,
                       .missing = Missing::kCreateLast,
                       .owns_directory = model::is_made_by_driver(target.kind),
+                      // xfs and btrfs skip their recovery only in a read-only mount.
+                      .read_only = options->read_only && options->skips_recovery(),
                       .content = {.fs_type = job.fs_type(), .format_as = new_type},
                       .check = true,
                       .options = std::move(*options),
@@ -103,8 +108,7 @@ Result<internal::Mounts> stage_volume(const internal::StageVolume& job,
       .point = {.target = request->target, .file_system = {}, .fs_type = mounted->fs_type()},
       .target = request->target};
   if (!mounted->read_only() && !mounted->awaits_record())
-    if (auto done = complete(*volume, mount, kubelet.path); !done)
-      return std::unexpected(done.error());
+    if (auto done = complete(*volume, mount, kubelet); !done) return std::unexpected(done.error());
   internal::Mounts mounts;
   *mounts.add_mounts() = std::move(*mounted);
   return mounts;

@@ -224,7 +224,7 @@ Result<internal::Mounts> unmount(const model::KubeletTarget& target,
   const PlaceKind kind{.is_file = is_device, .is_removed = model::is_made_by_driver(target.kind)};
   const model::MountPlace place = place_of(target, kubelet);
   const std::string path = path_of(place);
-  const auto found = mounts_below_roots(std::array{kubelet.path});
+  const auto found = mounts_below_roots(model::target_directories(kubelet));
   if (!found) return std::unexpected(found.error());
   std::vector<MountBelow> layers;
   // The last mount comes first: it hides the earlier ones.

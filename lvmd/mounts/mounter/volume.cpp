@@ -47,7 +47,9 @@ Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
                     .snapshot = device.snapshot(),
                     .content = {.fs_type = device.recorded_fs_type()},
                     .record_first = device.record_first(),
-                    .adopted = device.adopted()};
+                    .adopted = device.adopted(),
+                    .may_hold_old_data = device.may_hold_old_data(),
+                    .uuid = device.uuid()};
   if (device.mode() == internal::VolumeDevice::BLOCK)
     volume.content.mode = model::VolumeMode::kBlock;
   const std::string mapped =

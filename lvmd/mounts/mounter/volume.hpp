@@ -35,6 +35,8 @@ struct OpenVolume {
   // As in internal::VolumeDevice.
   bool record_first = false;
   bool adopted = false;
+  bool may_hold_old_data = false;
+  std::string uuid{};
 };
 
 // Opens the device. FailedPrecondition unless it is the device of that volume [P-MOUNT-3].

@@ -9,7 +9,6 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -70,7 +69,7 @@ int release_all(const model::KubeletRoot& kubelet, const std::string& socket) {
                socket);
     return 1;
   }
-  const auto table = mounts::mounter::mounts_below_roots(std::array{kubelet.path});
+  const auto table = mounts::mounter::mounts_below_roots(model::target_directories(kubelet));
   if (!table) {
     fmt::print(stderr, "{}\n", table.error().message);
     return 1;

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <system_error>
 #include <utility>
 
 #include "lvmd/base/log.hpp"
@@ -19,14 +18,6 @@ namespace {
 
 constexpr int kRetryMilliseconds = 1000;
 constexpr int kForever = -1;
-
-// The mount table has the paths without links, and kubelet's root may be one.
-model::KubeletRoot resolved(model::KubeletRoot kubelet) {
-  std::error_code error;
-  const auto path = std::filesystem::weakly_canonical(kubelet.path, error);
-  if (!error) kubelet.path = path;
-  return kubelet;
-}
 
 }  // namespace
 
@@ -75,8 +66,7 @@ bool UseWatch::publish() {
     if (found && !knows_group_(found->volume_group)) found.reset();
     return found;
   };
-  feed_.publish(
-      [&] { return volumes_in_use(resolved(*kubelet_), *table, volume, failures_.list()); });
+  feed_.publish([&] { return volumes_in_use(*kubelet_, *table, volume, failures_.list()); });
   return true;
 }
 

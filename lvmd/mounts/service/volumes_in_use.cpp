@@ -5,8 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "lvmd/model/mount_rules.hpp"
-
 namespace lvmd::mounts {
 namespace {
 
@@ -62,12 +60,10 @@ v1::VolumesInUse volumes_in_use(const model::KubeletRoot& kubelet,
                                 const std::vector<MountPoint>& table, const VolumeOf& volume_of,
                                 const std::vector<CallFailures::Failure>& failures) {
   Uses uses;
-  for (const MountPoint& mount : table) {
-    // Most mounts are elsewhere, and a refusal of the parser costs more.
-    if (!model::is_below(mount.target, kubelet.path)) continue;
-    if (const auto target = model::parse_kubelet_target("target", mount.target, kubelet))
+  // The server may lack the permission to resolve the links in kubelet's directory.
+  for (const MountPoint& mount : table)
+    if (const auto target = model::target_at_end(mount.target, kubelet))
       add(mount, *target, volume_of, uses);
-  }
   for (const CallFailures::Failure& failure : failures)
     use_of(failure.volume, uses).failures.push_back(&failure);
   v1::VolumesInUse message = to_message(uses);

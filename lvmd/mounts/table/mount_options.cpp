@@ -15,11 +15,12 @@ struct Flag {
 };
 
 constexpr std::array kFlags{
-    Flag{"noatime", MS_NOATIME},   Flag{"nodiratime", MS_NODIRATIME},
-    Flag{"relatime", MS_RELATIME}, Flag{"strictatime", MS_STRICTATIME},
-    Flag{"lazytime", MS_LAZYTIME}, Flag{"noexec", MS_NOEXEC},
-    Flag{"nosuid", MS_NOSUID},     Flag{"nodev", MS_NODEV},
-    Flag{"sync", MS_SYNCHRONOUS},  Flag{"dirsync", MS_DIRSYNC},
+    Flag{"noatime", MS_NOATIME},         Flag{"nodiratime", MS_NODIRATIME},
+    Flag{"relatime", MS_RELATIME},       Flag{"strictatime", MS_STRICTATIME},
+    Flag{"lazytime", MS_LAZYTIME},       Flag{"noexec", MS_NOEXEC},
+    Flag{"nosuid", MS_NOSUID},           Flag{"nodev", MS_NODEV},
+    Flag{"sync", MS_SYNCHRONOUS},        Flag{"dirsync", MS_DIRSYNC},
+    Flag{"nosymfollow", MS_NOSYMFOLLOW},
 };
 
 // The flag of mount(2) for an option. Zero if there is none.
@@ -59,10 +60,12 @@ MountArguments mount_arguments(const MountSpec& spec) {
   for (const std::string& option : spec.file_system_options) {
     const unsigned long flag = flag_of(option);
     arguments.flags |= flag;
-    if (flag == 0 && !spec.read_only) add(arguments.data, option);
+    const bool is_for_reading = option.starts_with("subvol") || option.starts_with("rescue=") ||
+                                option.contains("context=");
+    if (flag == 0 && (!spec.read_only || is_for_reading)) add(arguments.data, option);
   }
   // Without the option the superblock decides, and it can ask for a kernel panic.
-  if (spec.fs_type == "ext4" && !arguments.data.contains("errors="))
+  if (spec.fs_type == "ext4" && !("," + arguments.data).contains(",errors="))
     add(arguments.data, "errors=remount-ro");
   // The kernel removes the quotes, which protect the commas of the context.
   if (!spec.context.empty()) add(arguments.data, fmt::format("context=\"{}\"", spec.context));
@@ -85,6 +88,7 @@ BindAttributes bind_attributes(const MountSpec& spec) {
   if (has("strictatime")) attributes.set |= MOUNT_ATTR_STRICTATIME;
   if (has("nodiratime")) attributes.set |= MOUNT_ATTR_NODIRATIME;
   if (has("noexec")) attributes.set |= MOUNT_ATTR_NOEXEC;
+  if (has("nosymfollow")) attributes.set |= MOUNT_ATTR_NOSYMFOLLOW;
   return attributes;
 }
 

@@ -35,8 +35,7 @@ struct MountArguments {
 };
 
 // A read-only mount does no recovery and writes nothing to the device. It does not get the options
-// of the file system that are not flags: they all affect how it writes, and ext4 without its
-// journal refuses some of them.
+// that affect how the file system writes, because ext4 without its journal refuses some of them.
 [[nodiscard]] MountArguments mount_arguments(const MountSpec& spec);
 
 // The attributes of a bind mount for mount_setattr(2) (MOUNT_ATTR_*). Options of the file system

@@ -12,6 +12,7 @@
 #include <sstream>
 
 #include "lvmd/base/unique_c.hpp"
+#include "lvmd/model/mount_rules.hpp"
 
 namespace lvmd::mounts {
 namespace {
@@ -32,7 +33,7 @@ MountPoint mount_point(libmnt_fs* entry, const DeviceAt& device_at) {
   const auto text = [](const char* value) { return std::string{value == nullptr ? "" : value}; };
   MountPoint mount{.target = text(mnt_fs_get_target(entry)),
                    .file_system = number_of(mnt_fs_get_devno(entry)),
-                   .fs_type = text(mnt_fs_get_fstype(entry)),
+                   .fs_type = model::driver_of(text(mnt_fs_get_fstype(entry))),
                    .root = text(mnt_fs_get_root(entry)),
                    .source = text(mnt_fs_get_source(entry))};
   add_options(mnt_fs_get_vfs_options(entry), mount.options);

@@ -29,6 +29,7 @@ struct MountPoint {
   // The number of the file system (st_dev). It differs from `device` for a file system such as
   // btrfs, which has a number of its own.
   DeviceNumber file_system;
+  // As model::driver_of() returns it.
   std::string fs_type;
   // The mounted part of the file system, as a path from its root: "/" for all of it. A bind mount
   // can be of a directory or of one file. The kernel appends "//deleted" if the part was removed.

@@ -39,10 +39,16 @@ std::string record_directory(const supervisor::ModuleContext& context) {
   return context.runtime_directory + "/transfers";
 }
 
+std::string restic_path(const supervisor::ModuleContext& context) {
+  if (!context.config.transfers.restic.empty()) return context.config.transfers.restic;
+  const std::string own = context.program_directory + "/restic";
+  return ::access(own.c_str(), X_OK) == 0 ? own : "/usr/bin/restic";
+}
+
 internal::MoverSettings settings(const supervisor::ModuleContext& context) {
   const config::TransferSettings& limits = context.config.transfers;
   internal::MoverSettings settings;
-  settings.set_restic_path(limits.restic);
+  settings.set_restic_path(restic_path(context));
   settings.mutable_local_roots()->Assign(limits.local_roots.begin(), limits.local_roots.end());
   settings.set_record_directory(record_directory(context));
   settings.set_cache_directory(kCacheDirectory);
@@ -74,7 +80,7 @@ class SupervisorModule final : public supervisor::Module {
                   *frame.mutable_transfer() = reply;
                   host.send_to_server(frame);
                 }),
-        restic_(context.config.transfers.restic,
+        restic_(restic_path(context),
                 [this](const Result<ResticVersion>& found) { take_version(found); }) {
     const config::TransferSettings& limits = context.config.transfers;
     setup_.set_record_directory(record_directory(context));

@@ -85,6 +85,10 @@ std::string_view why_not_files(const Task& task) {
   if (!task.contents.fs_type) return "has no file system that lvmd can mount (ext4, xfs, btrfs)";
   if (!probe::is_journal_clean(task.volume.fd.get(), *task.contents.fs_type))
     return "has unapplied changes in its journal, which a backup of files would lose";
+  // Before Linux 6.7 the kernel refuses a second device with the fsid of a mounted btrfs.
+  if (task.job.mode() == v1::MODE_AUTO && task.contents.fs_type == "btrfs" &&
+      !VolumeMount::make(read_only_spec(task.volume, "btrfs")))
+    return "has a btrfs that the kernel does not mount beside its source";
   return {};
 }
 

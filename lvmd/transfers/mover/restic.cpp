@@ -11,6 +11,7 @@
 #include <list>
 
 #include "lvmd/base/files.hpp"
+#include "lvmd/base/this_process.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
@@ -19,12 +20,6 @@ namespace {
 constexpr std::size_t kMaxAnswer = std::size_t{64} << 20U;
 // The maximum error output that is kept: its end is the most specific.
 constexpr std::size_t kMaxErrors = std::size_t{8} << 10U;
-
-std::string hostname() {
-  std::array<char, 256> name{};
-  return ::gethostname(name.data(), name.size() - 1) == 0 ? std::string{name.data()}
-                                                          : std::string{};
-}
 
 bool is_alive(std::int64_t pid) {
   return pid > 0 && (::kill(static_cast<pid_t>(pid), 0) == 0 || errno == EPERM);
@@ -205,7 +200,7 @@ StepResult<void> Restic::remove_dead_locks() {
     const auto lock = parse_lock(**text);
     // `unlock` checks whether a lock's process is alive by sending SIGHUP. restic ignores it, but
     // another program that got the same pid may not.
-    if (lock && lock->hostname == hostname() && is_alive(lock->pid) && !is_restic(lock->pid))
+    if (lock && lock->hostname == host_name() && is_alive(lock->pid) && !is_restic(lock->pid))
       return {};
   }
   return run({.name = "unlock", .command = commands_.unlock()});

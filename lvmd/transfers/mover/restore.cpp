@@ -230,6 +230,12 @@ StepResult<void> restore(const Task& task) {
     return failed(code::kRestore, cause::kSnapshotNotFound,
                   fmt::format("snapshot {} in repository {} is not a backup of lvmd", snapshot->id,
                               task.job.repository().location()));
+  if (tags.mode == v1::MODE_BLOCKS && task.job.only_files())
+    return failed(
+        code::kRestore, cause::kAccessDenied,
+        fmt::format("udev would read the blocks of this backup on volume {}: restore it as "
+                    "root, or onto a volume whose name is a UUID in lower case",
+                    task.volume.name));
   task.transfer().set_snapshot_id(snapshot->id);
   task.transfer().set_mode(tags.mode);
   if (known_type) task.transfer().set_fs_type(tags.fs_type);

@@ -41,7 +41,9 @@ constexpr std::uint64_t kData = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATT
 Status restrict_mount(const std::string& path, std::uint64_t attributes) {
   mount_attr change{};
   change.attr_set = attributes;
-  if (::mount_setattr(AT_FDCWD, path.c_str(), AT_RECURSIVE, &change, sizeof change) == 0) return {};
+  if (::syscall(SYS_mount_setattr, AT_FDCWD, path.c_str(), AT_RECURSIVE, &change, sizeof change) ==
+      0)
+    return {};
   return fail_errno(errno, fmt::format("restrict the mount {}", path));
 }
 
@@ -97,7 +99,8 @@ Status build_root(const SandboxPlan& plan, const UniqueFd& cache) {
   for (const char* const path : kDeviceNodes)
     if (auto done = show(path, staged(path), 0); !done) return done;
   if (!plan.device_path.empty())
-    if (auto done = show(plan.device_path, staged(kDevicePath), 0); !done) return done;
+    for (const std::string& path : {std::string{kDevicePath}, numbered_path(plan.device_path)})
+      if (auto done = show(plan.device_path, staged(path), 0); !done) return done;
   if (auto done = show("/proc", staged("/proc"), kReadOnly | MOUNT_ATTR_NOEXEC); !done) return done;
   if (auto done = show(plan.restic_path, staged(kResticPath), kReadOnly); !done) return done;
   const auto show_open = [](const UniqueFd& directory, std::string_view path) {
@@ -122,12 +125,18 @@ Status make_root() {
   if (::chdir("/") != 0) return fail_errno(errno, "/");
   mount_attr change{};
   change.attr_set = MOUNT_ATTR_RDONLY;
-  if (::mount_setattr(AT_FDCWD, "/", 0, &change, sizeof change) != 0)
+  if (::syscall(SYS_mount_setattr, AT_FDCWD, "/", 0, &change, sizeof change) != 0)
     return fail_errno(errno, "make the sandbox's root read-only");
   return {};
 }
 
 }  // namespace
+
+std::string numbered_path(const std::string& device_path) {
+  struct stat status{};
+  static_cast<void>(::stat(device_path.c_str(), &status));
+  return fmt::format("{}-{}", kDevicePath, status.st_rdev);
+}
 
 Status harden_process() {
   if (::prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) != 0) return fail_errno(errno, "PR_SET_DUMPABLE");

@@ -22,6 +22,10 @@ namespace lvmd::transfers::mover {
 
 // The device of the volume in the sandbox.
 inline constexpr std::string_view kDevicePath = "/dev/volume";
+// The second path of the device at `device_path` in the sandbox, which no other device has in any
+// sandbox. Mount this one: btrfs takes a device with the path and the fsid of a mounted one for
+// that device, and would show the other one's files.
+[[nodiscard]] std::string numbered_path(const std::string& device_path);
 
 struct SandboxPlan {
   // Paths on the host.

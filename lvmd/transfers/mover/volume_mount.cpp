@@ -21,7 +21,7 @@ mounts::MountSpec read_only_spec(const Volume& volume, std::string_view fs_type)
 
 Result<VolumeMount> VolumeMount::make(const mounts::MountSpec& spec) {
   const mounts::MountArguments arguments = mounts::mount_arguments(spec);
-  const std::string device{kDevicePath};
+  const std::string device = numbered_path(std::string{kDevicePath});
   const std::string path{kVolumePath};
   const std::string fs_type{spec.fs_type};
   if (::mount(device.c_str(), path.c_str(), fs_type.c_str(), arguments.flags,

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lvmd/base/reason.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/transfers/record/job.hpp"
 #include "lvmd/transfers/record/local_root.hpp"
@@ -122,6 +123,7 @@ Status locate_volume(const model::ClassCatalog& catalog, const volumes::ReadMode
       read_model, **found_class, job.device().name(), caller,
       job.operation() == v1::OPERATION_BACKUP ? volumes::Reads::kYes : volumes::Reads::kNo);
   if (!device) return std::unexpected(device.error());
+  job.set_only_files(caller != model::Caller::kRoot && !model::is_object_uid(device->name()));
   if (auto active = volumes::check_active(*device); !active) return active;
   if (job.operation() == v1::OPERATION_BACKUP && device->writable())
     return fail(Code::kFailedPrecondition,

@@ -3,12 +3,17 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <array>
+#include <chrono>
 #include <filesystem>
+#include <sstream>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/run_program.hpp"
 #include "lvmd/base/state_directory.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/version.hpp"
@@ -23,6 +28,33 @@ std::string lvm_path() {
   for (const char* const path : {"/usr/sbin/lvm", "/sbin/lvm"})
     if (std::filesystem::exists(path)) return path;
   return "/usr/sbin/lvm";
+}
+
+// Logs LVM's version. lvmd depends on how the library behaves between commands, which no version
+// promises [P-EXT-2].
+bool is_library_tested() {
+  constexpr std::string_view kOldest = "2.03.11";
+  constexpr std::string_view kNewest = "2.03.31";
+  const auto printed =
+      run_program(lvm_path(), std::array<std::string, 1>{"version"}, std::chrono::seconds{20});
+  // "LVM version:     2.03.16(2) (2022-05-18)"
+  constexpr std::string_view kLabel = "LVM version:";
+  std::string version = "unknown";
+  if (const std::size_t at = printed ? printed->out.find(kLabel) : std::string::npos;
+      at != std::string::npos) {
+    std::istringstream{printed->out.substr(at + kLabel.size())} >> version;
+    version.resize(std::min(version.find('('), version.size()));
+  }
+  const bool is_tested =
+      version.size() == kOldest.size() && version >= kOldest && version <= kNewest;
+  if (is_tested)
+    log::info(fmt::format("LVM's version is {}", version));
+  else
+    log::warning(
+        fmt::format("LVM's version is {}, and lvmd was tested with the library of {} to {}: "
+                    "it runs the lvm program instead, which is slower{}",
+                    version, kOldest, kNewest, printed ? "" : ". " + printed.error().message));
+  return is_tested;
 }
 
 // The volumes with a record in `directory`. Empty when it can't be read: the worker, which must
@@ -49,8 +81,9 @@ class SupervisorModule final : public supervisor::Module {
     worker_.set_runtime_directory(context.runtime_directory);
     worker_.set_state_directory(context.state_directory);
     worker_.set_lvm_path(lvm_path());
-    const auto& prefix = context.config.lvm_command_prefix;
-    if (context.config.is_native()) {
+    std::vector<std::string> prefix = context.config.lvm_command_prefix;
+    if (context.config.is_native() && !is_library_tested()) prefix = {lvm_path()};
+    if (prefix == config::native_command_prefix()) {
       log::info("LVM commands run through liblvm2cmd");
     } else {
       log::info(fmt::format("LVM commands run through: {}", fmt::join(prefix, " ")));

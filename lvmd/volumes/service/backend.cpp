@@ -10,20 +10,13 @@
 #include <utility>
 
 #include "lvmd/base/log.hpp"
+#include "lvmd/base/this_process.hpp"
 #include "lvmd/volumes/service/responses.hpp"
 #include "lvmd/volumes/service/state_metrics.hpp"
 #include "lvmd/volumes/service/volumes_without_class.hpp"
 #include "lvmd/volumes/service/watch_changes.hpp"
 
 namespace lvmd::volumes {
-namespace {
-
-std::string host_name() {
-  std::array<char, HOST_NAME_MAX + 1> name{};
-  return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
-}
-
-}  // namespace
 
 Backend::Backend(model::ClassCatalog catalog, const std::vector<std::string>& volume_groups,
                  server::Metrics& metrics)

@@ -28,6 +28,8 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
   device.set_writable(lv.writable);
   device.set_snapshot(is_snapshot(lv));
   device.set_adopted(device.snapshot() || !model::ownership_of(lv.tags));
+  device.set_may_hold_old_data(lv.role == model::LvRole::kPlain && !model::ownership_of(lv.tags) &&
+                               model::is_object_uid(lv.name));
   device.set_uuid(model::mapped_uuid(group.id, lv.id));
   const model::ContentRecord content = model::content_of(lv);
   device.set_recorded_fs_type(content.fs_type);

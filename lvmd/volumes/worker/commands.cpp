@@ -28,13 +28,19 @@ struct SplitArguments {
   std::vector<std::string> options;
   // PVs. lvcreate reads the first operand as the group, so PVs follow the group.
   std::vector<std::string> devices;
+  // LVM accepts these options only once.
+  bool has_yes = false;
+  bool has_wipe = false;
 };
 
 SplitArguments split_arguments(std::span<const std::string> arguments) {
   SplitArguments split;
   std::vector<bool> is_operand(arguments.size());
-  for (const model::LvcreateArgument& argument : model::parse_lvcreate_arguments(arguments))
+  for (const model::LvcreateArgument& argument : model::parse_lvcreate_arguments(arguments)) {
     if (argument.kind == model::ArgumentKind::kOperand) is_operand[argument.index] = true;
+    split.has_yes = split.has_yes || argument.option == "yes";
+    split.has_wipe = split.has_wipe || argument.option == "wipesignatures";
+  }
   for (std::size_t i = 0; i < arguments.size(); ++i)
     (is_operand[i] ? split.devices : split.options).push_back(arguments[i]);
   return split;
@@ -43,9 +49,10 @@ SplitArguments split_arguments(std::span<const std::string> arguments) {
 lvm::LvmCommand create(const VolumeSpec& spec, const NewVolume& volume, bool test) {
   const model::DeviceClass& device_class = spec.device_class;
   lvm::LvmCommand command{"lvcreate"};
-  command.flag("-y");
+  const auto [options, devices, has_yes, has_wipe] = split_arguments(volume.arguments);
+  if (!has_yes) command.flag("-y");
   if (volume.udev_sync) {
-    command.option("-W", "y");
+    if (!has_wipe) command.option("-W", "y");
   } else if (device_class.is_thin()) {
     // A new thin volume reads as zeros; -Z would apply to its pool.
     command.option("-W", "n").without_udev_sync();
@@ -59,7 +66,6 @@ lvm::LvmCommand create(const VolumeSpec& spec, const NewVolume& volume, bool tes
   else
     command.option("-l", fmt::format("{}", volume.extents.value));
   add_tags(command, spec);
-  const auto [options, devices] = split_arguments(volume.arguments);
   command.configured(options);
   if (device_class.is_thin())
     command.option("--thinpool", path_of(device_class.volume_group, device_class.thin_pool->name));

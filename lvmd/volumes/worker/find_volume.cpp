@@ -63,10 +63,15 @@ Status check_caller(model::Caller caller, const model::VolumeGroup& group, std::
     if (auto permitted = model::check_access(caller, *lv); !permitted) return permitted;
   const model::LogicalVolume* const origin = group.find(source);
   if (origin == nullptr) return {};
-  if (caller != model::Caller::kRoot && !model::is_object_uid(name) &&
-      model::content_of(*origin).mode == model::VolumeMode::kBlock)
+  // A copy may be one of a restored volume.
+  const bool may_have_image =
+      model::content_of(*origin).mode == model::VolumeMode::kBlock ||
+      (model::is_object_uid(source) &&
+       (model::restore_completed(origin->tags) ||
+        !model::ownership_of(origin->tags).value_or(model::Ownership{}).source.empty()));
+  if (caller != model::Caller::kRoot && !model::is_object_uid(name) && may_have_image)
     return fail(Code::kPermissionDenied,
-                "name \"{}\" must be a UUID in lower case: udev would read a copy of the raw block "
+                "name \"{}\" must be a UUID in lower case: udev would read a copy of "
                 "volume {} under any other name",
                 name, source)
         .about("name", name);

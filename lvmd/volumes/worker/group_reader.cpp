@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lvmd/base/state_directory.hpp"
+#include "lvmd/lvm/vg_lock.hpp"
 #include "lvmd/model/available.hpp"
 #include "lvmd/volumes/worker/announcement.hpp"
 
@@ -39,6 +40,13 @@ Result<model::VgAccess> GroupReader::refresh_access() {
     reader_.look_for_new_name(access_before_, access_.error());
   access_.error().code = Code::kUnavailable;
   return access_;
+}
+
+Status GroupReader::refresh_settings() { return discovery_.refresh_settings(); }
+
+Result<std::optional<UniqueFd>> GroupReader::take_lock() {
+  if (auto refreshed = refresh_settings(); !refreshed) return std::unexpected(refreshed.error());
+  return lvm::take_vg_lock(volume_group_, settings().locking_dir);
 }
 
 model::VgState GroupReader::read() {

@@ -1,10 +1,12 @@
 // Reads the state of the worker's group from the devices that LVM's query returned.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lvmd/base/result.hpp"
+#include "lvmd/base/unique_fd.hpp"
 #include "lvmd/model/volume_group.hpp"
 #include "lvmd/state/vg_discovery.hpp"
 #include "lvmd/state/vg_reader.hpp"
@@ -29,6 +31,13 @@ class GroupReader {
   // Reads the group; reads only the metadata's header if nothing has changed. Queries LVM again if
   // the last query failed or a PV is missing.
   [[nodiscard]] model::VgState read();
+
+  // The host's settings at the last query.
+  [[nodiscard]] const state::LvmSettings& settings() const { return discovery_.settings(); }
+  // Asks LVM for its settings again. Keeps the previous ones if LVM fails.
+  [[nodiscard]] Status refresh_settings();
+  // As lvm::take_vg_lock(), in the directory that LVM uses now.
+  [[nodiscard]] Result<std::optional<UniqueFd>> take_lock();
 
  private:
   std::string volume_group_;

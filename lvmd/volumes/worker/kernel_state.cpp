@@ -12,7 +12,6 @@
 #include "lvmd/base/reason.hpp"
 #include "lvmd/devmapper/device_mapper.hpp"
 #include "lvmd/devmapper/group_devices.hpp"
-#include "lvmd/lvm/vg_lock.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/mapped_name.hpp"
 #include "lvmd/volumes/worker/volume_node.hpp"
@@ -42,12 +41,12 @@ void add_with_parts(const model::VolumeGroup& group, const model::LogicalVolume&
     if (other.part_of == lv.name) add_with_parts(group, other, paths);
 }
 
-Status remove_selected(const model::VolumeGroup& group, std::string_view cause,
+Status remove_selected(GroupReader& reader, const model::VolumeGroup& group, std::string_view cause,
                        const std::function<Devices(const Devices&)>& select) {
   auto all = devmapper::list_group_devices(group.id);
   if (!all) return std::unexpected(all.error());
   if (select(*all).empty()) return {};
-  const auto lock = lvm::take_vg_lock(group.name);
+  const auto lock = reader.take_lock();
   if (!lock) return std::unexpected(lock.error());
   if (!*lock) return fail(Code::kAborted, "another process holds LVM's lock of {}", group.name);
   // Without the lock, the list may have shown the middle of another process's LVM command.
@@ -94,8 +93,8 @@ Status check_kernel(const model::VolumeGroup& after, const model::LogicalVolume&
                                     pool->pool_condition->metadata_transaction));
 }
 
-Status remove_stale_devices(const model::VolumeGroup& group, std::string_view name,
-                            std::string_view lv_id) {
+Status remove_stale_devices(GroupReader& reader, const model::VolumeGroup& group,
+                            std::string_view name, std::string_view lv_id) {
   // A renamed volume keeps its id.
   if (lv_id.empty() || has_volume(group, lv_id)) return {};
   // An interrupted attempt may have removed only the top device. lvm(8) reserves these names.
@@ -107,7 +106,7 @@ Status remove_stale_devices(const model::VolumeGroup& group, std::string_view na
         return !has_volume(group, device.volume.lv_id);
     return false;
   };
-  return remove_selected(group, "the removal of its volume", [&](const Devices& all) {
+  return remove_selected(reader, group, "the removal of its volume", [&](const Devices& all) {
     Devices stale;
     for (const GroupDevice& device : all)
       if (device.volume.lv_id == lv_id || is_part(device)) stale.push_back(device);
@@ -121,26 +120,27 @@ Status remove_stale_devices(const model::VolumeGroup& group, std::string_view na
   });
 }
 
-Status undo_cache_attachment(const model::VolumeGroup& group, std::string_view name,
-                             const model::LogicalVolume& cache) {
+Status undo_cache_attachment(GroupReader& reader, const model::VolumeGroup& group,
+                             std::string_view name, const model::LogicalVolume& cache) {
   const std::string origin = model::mapped_name(group.name, name);
   const std::string attached = model::mapped_name(group.name, cache.name) + "_cvol";
-  return remove_selected(group, "an incomplete attachment of a cache", [&](const Devices& all) {
-    Devices left;
-    for (const GroupDevice& device : all) {
-      const std::string& mapped = device.listed.name;
-      const bool is_origin = (mapped == origin + "_wcorig" || mapped == origin + "_corig") &&
-                             !has_volume(group, device.volume.lv_id);
-      const bool is_unused_cache =
-          device.volume.lv_id == cache.id && device.info.state.open_count == 0;
-      if (is_origin || is_unused_cache || mapped.starts_with(attached)) left.push_back(device);
-    }
-    return left;
-  });
+  return remove_selected(
+      reader, group, "an incomplete attachment of a cache", [&](const Devices& all) {
+        Devices left;
+        for (const GroupDevice& device : all) {
+          const std::string& mapped = device.listed.name;
+          const bool is_origin = (mapped == origin + "_wcorig" || mapped == origin + "_corig") &&
+                                 !has_volume(group, device.volume.lv_id);
+          const bool is_unused_cache =
+              device.volume.lv_id == cache.id && device.info.state.open_count == 0;
+          if (is_origin || is_unused_cache || mapped.starts_with(attached)) left.push_back(device);
+        }
+        return left;
+      });
 }
 
-Status undo_partial_activation(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                               bool is_new) {
+Status undo_partial_activation(GroupReader& reader, const model::VolumeGroup& group,
+                               const model::LogicalVolume& lv, bool is_new) {
   if (lv.is_active() || lv.pool_condition) return {};
   Paths paths;
   add_with_parts(group, lv, paths);
@@ -149,7 +149,7 @@ Status undo_partial_activation(const model::VolumeGroup& group, const model::Log
     return other.origin == lv.name && other.is_active();
   };
   if (paths.size() == 1 || std::ranges::any_of(group.logical_volumes, uses_it)) return {};
-  return remove_selected(group, "an incomplete activation", [&](const Devices& all) {
+  return remove_selected(reader, group, "an incomplete activation", [&](const Devices& all) {
     Devices partial;
     for (const GroupDevice& device : all) {
       if (!paths.contains(device.volume.lv_id)) continue;

@@ -6,6 +6,7 @@
 
 #include "lvmd/base/result.hpp"
 #include "lvmd/model/volume_group.hpp"
+#include "lvmd/volumes/worker/group_reader.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -24,19 +25,20 @@ namespace lvmd::volumes::worker {
 
 // Removes the device of the volume with this name and id, which `group` no longer has, and those of
 // its parts.
-[[nodiscard]] Status remove_stale_devices(const model::VolumeGroup& group, std::string_view name,
-                                          std::string_view lv_id);
+[[nodiscard]] Status remove_stale_devices(GroupReader& reader, const model::VolumeGroup& group,
+                                          std::string_view name, std::string_view lv_id);
 
 // Removes the devices of an inactive volume whose parts are active, such as the metadata of a pool
 // or the images of a RAID volume: LVM refuses to activate such a volume. Unless the volume
 // `is_new`, does nothing if a part has a link in /dev/VG, because then an administrator has
 // activated that part.
-[[nodiscard]] Status undo_partial_activation(const model::VolumeGroup& group,
+[[nodiscard]] Status undo_partial_activation(GroupReader& reader, const model::VolumeGroup& group,
                                              const model::LogicalVolume& lv, bool is_new);
 
 // Removes the devices that LVM has made to wipe `cache` and to attach it to the volume `name`,
 // which does not exist any more. LVM attaches only an inactive cache volume.
-[[nodiscard]] Status undo_cache_attachment(const model::VolumeGroup& group, std::string_view name,
+[[nodiscard]] Status undo_cache_attachment(GroupReader& reader, const model::VolumeGroup& group,
+                                           std::string_view name,
                                            const model::LogicalVolume& cache);
 
 }  // namespace lvmd::volumes::worker

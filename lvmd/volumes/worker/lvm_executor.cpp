@@ -31,10 +31,6 @@ std::optional<std::string> why_not_writable(const std::filesystem::path& folder)
   return std::nullopt;
 }
 
-// The default of lvm.conf's archive_dir. An LVM command changes nothing if it cannot write a copy
-// of the metadata there. Without a copy in /etc/lvm/backup it continues.
-constexpr const char* kLvmArchive = "/etc/lvm/archive";
-
 }  // namespace
 
 lvm::LvmCommand LvmExecutor::restricted(lvm::LvmCommand command) const {
@@ -52,7 +48,11 @@ Status LvmExecutor::run(const lvm::LvmCommand& command, const std::function<void
   if (!lvm::has_dbus_daemon()) complete.without_dbus_notification();
   const auto outcome = [&] {
     const Announcement announcement{events_, command.summary()};
-    return lvm::run_with_retry(lvm_, complete, volume_group_, before_retry);
+    auto ran = lvm::run_with_retry(lvm_, complete, volume_group_, group_.settings().locking_dir,
+                                   before_retry);
+    // The explanation of the failure depends on settings that may have changed.
+    if (!ran || !ran->succeeded()) static_cast<void>(group_.refresh_settings());
+    return ran;
   }();
   scans_.postpone();
   const auto took = std::chrono::duration_cast<std::chrono::microseconds>(
@@ -68,7 +68,8 @@ Status LvmExecutor::run(const lvm::LvmCommand& command, const std::function<void
     done = std::unexpected(outcome.error());
   else if (outcome->succeeded())
     done = {};
-  else if (const auto why = why_not_writable(kLvmArchive))
+  // An LVM command changes nothing if it cannot write the archive. Without the backup it continues.
+  else if (const auto why = why_not_writable(group_.settings().archive_dir))
     done = fail(Code::kUnavailable, "{} failed: {}: free space there or make it writable ({})",
                 command.summary(), *why, outcome->explanation())
                .because(reason::kHostDiskUnusable)

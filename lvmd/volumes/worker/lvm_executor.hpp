@@ -21,7 +21,7 @@ class LvmExecutor {
   // `group` has the group's devices: a command reads no other device of the host (P-RUN-8).
   // `scans` tells udev of new volumes (P-CREATE-9).
   LvmExecutor(std::string volume_group, lvm::LvmRunner& lvm, WorkerEventSink& events,
-              const GroupReader& group, UdevScans& scans, UdevBacklog& udev_backlog)
+              GroupReader& group, UdevScans& scans, UdevBacklog& udev_backlog)
       : volume_group_(std::move(volume_group)),
         lvm_(lvm),
         events_(events),
@@ -58,7 +58,7 @@ class LvmExecutor {
   std::string volume_group_;
   lvm::LvmRunner& lvm_;
   WorkerEventSink& events_;
-  const GroupReader& group_;
+  GroupReader& group_;
   UdevScans& scans_;
   UdevBacklog& udev_backlog_;
 };

@@ -37,5 +37,7 @@ executable(
   'lvmd-worker',
   'main.cpp',
   dependencies: worker_dep,
+  # liblvm2cmd 2.03.11 uses this library without linking it.
+  link_args: ['-Wl,--push-state,--no-as-needed,-ldevmapper-event,--pop-state'],
   kwargs: program_options,
 )

@@ -13,7 +13,6 @@
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/devmapper/resume.hpp"
-#include "lvmd/lvm/vg_lock.hpp"
 #include "lvmd/model/layout.hpp"
 #include "lvmd/model/lvcreate_arguments.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
@@ -145,14 +144,15 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
 
 // For an intent whose volume does not exist.
 Status remove_leftovers(const model::VolumeGroup& group, const Intent& intent,
-                        const model::ClassCatalog& catalog, LvmExecutor& executor) {
+                        const model::ClassCatalog& catalog, GroupReader& reader,
+                        LvmExecutor& executor) {
   const bool removes = intent.kind == Intent::Kind::kRemove || intent.kind == Intent::Kind::kUndo;
   const std::string path = cache_options(intent.ownership, catalog)["cachevol"];
   const model::LogicalVolume* const cache = group.find(path.substr(path.rfind('/') + 1));
   if (!removes && cache == nullptr) return {};
   const auto removing = executor.announce("dmsetup remove", intent.volume, kDeviceLimit);
-  return removes ? remove_stale_devices(group, intent.volume, intent.lv_id)
-                 : undo_cache_attachment(group, intent.volume, *cache);
+  return removes ? remove_stale_devices(reader, group, intent.volume, intent.lv_id)
+                 : undo_cache_attachment(reader, group, intent.volume, *cache);
 }
 
 Result<Progress> step(const Intent& intent, const IntentLog& intents,
@@ -164,7 +164,7 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
   if (group.id != intent.vg_id) return Progress::kSettled;
   const model::LogicalVolume* const lv = group.find(intent.volume);
   if (lv == nullptr || !intent.is_about(*lv))
-    return settled_if(remove_leftovers(group, intent, catalog, executor));
+    return settled_if(remove_leftovers(group, intent, catalog, reader, executor));
   // Loading the size destroys nothing, however old the record is.
   if (intent.kind != Intent::Kind::kResize && !intent.is_recent(group))
     return fail(Code::kFailedPrecondition,
@@ -190,7 +190,8 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
 }
 
 // False if another process holds LVM's lock: that process may have suspended the devices.
-bool resume_interrupted(const std::string& volume_group, const std::vector<Intent>& intents,
+bool resume_interrupted(GroupReader& reader, const std::string& volume_group,
+                        const std::vector<Intent>& intents,
                         const std::set<std::string, std::less<>>& pools) {
   std::map<std::string, std::set<std::string, std::less<>>> volumes_by_group_id;
   for (const Intent& intent : intents) {
@@ -200,7 +201,7 @@ bool resume_interrupted(const std::string& volume_group, const std::vector<Inten
     if (!intent.ownership.source.empty()) volumes.insert(intent.ownership.source);
   }
   if (volumes_by_group_id.empty()) return true;
-  const auto lock = lvm::take_vg_lock(volume_group);
+  const auto lock = reader.take_lock();
   if (lock && !*lock) return false;
   for (const auto& [group_id, volumes] : volumes_by_group_id) {
     const auto resumed = lock ? devmapper::resume_volumes(volume_group, group_id, volumes)
@@ -250,7 +251,7 @@ void Recovery::resume(std::chrono::milliseconds lock_wait) {
   if (resumed_) return;
   const Announcement resuming{events_, "dmsetup resume " + executor_.volume_group(), kDeviceLimit};
   const auto deadline = std::chrono::steady_clock::now() + lock_wait;
-  while (!resume_interrupted(executor_.volume_group(), intents, pools())) {
+  while (!resume_interrupted(group_, executor_.volume_group(), intents, pools())) {
     if (std::chrono::steady_clock::now() >= deadline) return;
     std::this_thread::sleep_for(kLockInterval);
   }
@@ -271,7 +272,7 @@ void Recovery::undo_partial_activations(const model::VolumeGroup& group) {
     if (lv == nullptr || lv->is_active()) continue;
     const bool is_new = std::ranges::count(intents_.hidden(), name) != 0;
     const auto removing = executor_.announce("dmsetup remove", name, kDeviceLimit);
-    if (const Status undone = undo_partial_activation(group, *lv, is_new); !undone)
+    if (const Status undone = undo_partial_activation(group_, group, *lv, is_new); !undone)
       failures_[name] =
           fmt::format("cannot undo the incomplete activation of {}: {}. lvmd keeps trying",
                       executor_.path(name), undone.error().message);

@@ -10,6 +10,7 @@
 #include "lvmd/base/log.hpp"
 #include "lvmd/base/reason.hpp"
 #include "lvmd/model/erasure.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/worker/commands.hpp"
 #include "lvmd/volumes/worker/kernel_state.hpp"
@@ -58,8 +59,12 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
                              bool activate) {
   const auto ownership = model::ownership_of(lv.tags);
   const bool is_pool = lv.role == model::LvRole::kThinPool;
-  if (!is_pool && !has_lvmd_tags(lv)) return {};
   std::vector<Finding> findings;
+  // A volume of TopoLVM. The tenth character of lv_attr shows the flag that skips its activation.
+  if (activate && !ownership && model::is_managed(lv) && lv.is_visible() &&
+      !model::erasure_of(lv) && !lv.is_active() && !lv.attr.ends_with('k'))
+    findings.push_back({.what = "is not active", .repair = activate_command(path)});
+  if (!is_pool && !has_lvmd_tags(lv)) return findings;
   if (lv.is_active() && lv.device->suspended)
     findings.push_back({.what = "is suspended", .repair = refresh_command(path)});
   if (is_pool || !ownership) return findings;

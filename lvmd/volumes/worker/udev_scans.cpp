@@ -21,7 +21,8 @@ bool is_unscanned(const std::filesystem::path& database, const model::DeviceStat
   const std::string handled = "S:" + link.substr(std::string_view{"/dev/"}.size());
   bool is_handled = false;
   for (std::string line; std::getline(file, line);) {
-    if (line == "E:DM_NOSCAN=1") return true;
+    // The rules of LVM 2.03.24 and later store only the second name.
+    if (line == "E:DM_NOSCAN=1" || line == "E:DM_SUBSYSTEM_UDEV_FLAG0=1") return true;
     is_handled = is_handled || line == handled;
   }
   return !is_handled;

@@ -318,6 +318,14 @@ Error VolumeGroupOwner::explain(const model::VolumeGroup& group, const Plan& pla
     return !executor_.accepts(lvm::LvmCommand{command}.flag("--test"));
   };
   if (plan.no_space && is_refused(plan.commands.front())) return *plan.no_space;
+  if (const model::LogicalVolume* const pool =
+          group.find(pool_of(catalog_, plan.intent.ownership.device_class));
+      pool != nullptr && pool->usage &&
+      std::max(pool->usage->data_percent, pool->usage->metadata_percent) >
+          group_.settings().autoextend_percent) {
+    error.code = Code::kResourceExhausted;
+    error.reason = reason::kPoolAboveMark;
+  }
   if (plan.smallest && is_refused(plan.commands.front()) && executor_.accepts(*plan.smallest)) {
     error.code = Code::kResourceExhausted;
     error.reason = reason::kNotEnoughSpace;

@@ -63,5 +63,5 @@ patches:
 images:
   # As in ../csi: the version that the tests use. Set newName to the image that your nodes pull.
   - name: csi-attacher
-    newName: sig-storage/csi-attacher
+    newName: registry.k8s.io/sig-storage/csi-attacher
     newTag: v4.12.0

@@ -14,14 +14,13 @@ images:
   - name: csi-controller
     newName: localhost/csi-controller
     newTag: 0.1.0
-  # The sidecars of the Kubernetes project, in the versions that the tests use. Set newName to the
-  # image that your nodes pull, with the registry.
+  # The sidecars of the Kubernetes project, in the versions that the tests use.
   - name: csi-provisioner
-    newName: sig-storage/csi-provisioner
+    newName: registry.k8s.io/sig-storage/csi-provisioner
     newTag: v6.3.0
   - name: csi-resizer
-    newName: sig-storage/csi-resizer
+    newName: registry.k8s.io/sig-storage/csi-resizer
     newTag: v2.2.0
   - name: csi-snapshotter
-    newName: sig-storage/csi-snapshotter
+    newName: registry.k8s.io/sig-storage/csi-snapshotter
     newTag: v8.6.0

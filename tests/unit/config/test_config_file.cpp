@@ -27,13 +27,21 @@ TEST_CASE("a file with only the required keys has the documented defaults", "[co
   CHECK(config.lvm_command_prefix == native_command_prefix());
 }
 
+TEST_CASE("a leading nsenter is dropped, because lvmd runs on the host [P-CFG-29]", "[config]") {
+  const std::string nsenter = "lvm-command-prefix: [/bin/nsenter, -m, -t, '1'";
+  CHECK(config_of(with(nsenter + ", /usr/sbin/lvm]\n")).is_native());
+  CHECK(config_of(with(nsenter + ", --, /opt/lvm, -q]\n")).lvm_command_prefix ==
+        std::vector<std::string>{"/opt/lvm", "-q"});
+  CHECK(error_of(with(nsenter + "]\n")).contains("remove the key"));
+}
+
 TEST_CASE("the socket's path is absolute and short enough for both sockets [P-CFG-10]",
           "[config]") {
   CHECK(config_of(with("socket-name: /run/a b/x.sock\n")).socket_path == "/run/a b/x.sock");
+  CHECK(config_of(with("socket-name: ''\n")).socket_path == "/run/topolvm/lvmd.sock");
   const std::string longest = "/" + std::string(103, 'x');
   CHECK(config_of(with("socket-name: " + longest + "\n")).socket_path == longest);
   const auto [path, reason] = GENERATE_COPY(table<std::string, std::string>({
-      {"''", "\"\" must be an absolute path of a file"},
       {"lvmd.sock", "\"lvmd.sock\" must be an absolute path of a file"},
       {"/run/", "\"/run/\" must be an absolute path of a file"},
       {longest + "x", "\"" + longest + "x\" has 105 bytes, at most 104 fit a socket's address"},

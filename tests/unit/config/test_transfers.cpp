@@ -16,13 +16,13 @@ std::string with(const std::string& text) { return std::string{kOneClass} + "tra
 TEST_CASE("without the key, transfers have the documented settings [P-CFG-51, P-CFG-52, P-CFG-53]",
           "[config]") {
   const TransferSettings transfers = config_of(kOneClass).transfers;
-  CHECK(transfers.restic == "/usr/bin/restic");
+  CHECK(transfers.restic.empty());
   CHECK(transfers.local_roots == std::vector<std::string>{"/var/lib/lvmd/repositories"});
   CHECK(transfers.memory_mib == 1024);
   CHECK(transfers.cpu_percent == 100);
   CHECK(transfers.io_weight == 50);
   CHECK(transfers.max_running == 2);
-  CHECK(config_of(with("  max-running: 3\n")).transfers.restic == "/usr/bin/restic");
+  CHECK(config_of(with("  max-running: 3\n")).transfers.restic.empty());
 }
 
 TEST_CASE("every key of transfers is accepted [P-CFG-51, P-CFG-52, P-CFG-53]", "[config]") {

@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/lvm/lvm_program.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::lvm;
@@ -27,7 +27,8 @@ TEST_CASE("the program gets the prefix, the command's arguments and lvmd's setti
   REQUIRE(outcome);
   CHECK(outcome->succeeded());
   CHECK(outcome->printed ==
-        Lines{"lvm", "vgs", "vg0", "--config", "global{wait_for_locks=0}activation{monitoring=1}"});
+        Lines{"lvm", "vgs", "vg0", "--config",
+              "global{wait_for_locks=0}activation{monitoring=1}log{report_command_log=0}"});
   CHECK(outcome->errors.empty());
 }
 

@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <catch2/catch.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -8,6 +7,7 @@
 
 #include "lvmd/model/csi_options.hpp"
 #include "lvmd/model/mount_rules.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::model;
@@ -71,64 +71,72 @@ TEST_CASE("a CSI volume may have every option of MountService", "[model]") {
 
 TEST_CASE("each type of file system has options of its own", "[model]") {
   for (const char* const option :
-       {"data=ordered", "data=journal", "data=writeback", "commit=1", "commit=2147483",
+       {"data=ordered", "data=journal", "data=writeback", "commit=1", "commit=2147483", "debug",
+        "prjquota", "barrier=0", "commit=0", "usrjquota=aquota.user", "stripe=128",
         "errors=remount-ro", "errors=continue", "barrier", "nobarrier", "journal_checksum"})
     CHECK(is_of_file_system(option, "ext4"));
   for (const char* const option :
-       {"allocsize=4k", "allocsize=4096", "allocsize=64K", "allocsize=1m", "allocsize=512M",
-        "allocsize=1g", "allocsize=1G", "allocsize=1073741824", "logbufs=2", "logbufs=8",
-        "logbsize=16k", "logbsize=16384", "logbsize=256K", "logbsize=262144", "largeio", "swalloc"})
+       {"allocsize=4k",   "allocsize=4096",  "allocsize=64K", "allocsize=1m",
+        "allocsize=512M", "allocsize=1g",    "allocsize=1G",  "allocsize=1073741824",
+        "logbufs=2",      "logbufs=8",       "logbsize=16k",  "logbsize=16384",
+        "logbsize=256K",  "logbsize=262144", "largeio",       "swalloc",
+        "nouuid",         "prjquota",        "wsync",         "inode64"})
     CHECK(is_of_file_system(option, "xfs"));
-  for (const char* const option :
-       {"compress=zlib", "compress=zlib:1", "compress=zlib:9", "compress=lzo", "compress=zstd",
-        "compress=zstd:1", "compress=zstd:15", "compress-force=zlib:3", "compress-force=lzo",
-        "compress-force=zstd", "ssd", "nossd", "autodefrag", "commit=30", "space_cache=v2"})
+  for (const char* const option : {"compress=zlib",
+                                   "compress=zlib:1",
+                                   "compress=zlib:9",
+                                   "compress=lzo",
+                                   "compress=zstd",
+                                   "compress=zstd:1",
+                                   "compress=zstd:15",
+                                   "compress-force=zlib:3",
+                                   "compress-force=lzo",
+                                   "compress-force=zstd",
+                                   "ssd",
+                                   "nossd",
+                                   "autodefrag",
+                                   "commit=30",
+                                   "space_cache=v2",
+                                   "discard=async",
+                                   "compress",
+                                   "compress=no",
+                                   "subvol=/@data",
+                                   "nodatacow"})
     CHECK(is_of_file_system(option, "btrfs"));
 }
 
-TEST_CASE("an option with a wrong value is refused with the values", "[model]") {
+TEST_CASE("an option with a wrong value is refused with the values [P-CSI-44]", "[model]") {
   const auto [fs_type, form, values] = GENERATE(table<std::string, std::string, Flags>({
       {"ext4",
        "data=ordered|journal|writeback",
        {"data", "data=", "data=Ordered", "data=ordered "}},
       {"ext4",
-       "commit=1..2147483",
-       {"commit", "commit=", "commit=0", "commit=-1", "commit=+1", "commit=05", "commit=1s",
-        "commit=2147484", "commit=99999999999999999999", "commit=0x10", "commit=1=1"}},
+       "commit=0..2147483",
+       {"commit", "commit=", "commit=-1", "commit=+1", "commit=05", "commit=1s", "commit=2147484",
+        "commit=99999999999999999999", "commit=0x10", "commit=1=1"}},
       {"ext4", "errors=remount-ro|continue", {"errors", "errors=", "errors=PANIC"}},
-      {"ext4", "barrier", {"barrier=", "barrier=0", "barrier=1"}},
+      {"ext4", "barrier or barrier=0|1", {"barrier=", "barrier=2"}},
       {"ext4", "nobarrier", {"nobarrier=1"}},
-      {"ext4", "journal_checksum", {"journal_checksum=crc32"}},
+      {"ext4", "usrjquota=*", {"usrjquota=\"a,errors=continue\"", "usrjquota=a=b"}},
       {"xfs",
        "allocsize=4k..1g",
        {"allocsize", "allocsize=", "allocsize=k", "allocsize=0", "allocsize=2k", "allocsize=4095",
-        "allocsize=5k", "allocsize=2g", "allocsize=1t", "allocsize=4kk", "allocsize=04k",
-        "allocsize=-4k", "allocsize=17179869184g", "allocsize=99999999999999999999"}},
+        "allocsize=2g", "allocsize=1t", "allocsize=4kk", "allocsize=04k", "allocsize=-4k",
+        "allocsize=17179869184g", "allocsize=99999999999999999999"}},
       {"xfs", "logbufs=2..8", {"logbufs", "logbufs=", "logbufs=0", "logbufs=1", "logbufs=9"}},
-      {"xfs",
-       "logbsize=16k..256k",
-       {"logbsize", "logbsize=", "logbsize=0", "logbsize=8k", "logbsize=48k", "logbsize=512k",
-        "logbsize=1m", "logbsize=1g"}},
-      {"xfs", "largeio", {"largeio=1"}},
       {"btrfs",
-       "compress=zlib[:1..9]|lzo|zstd[:1..15]",
-       {"compress", "compress=", "compress=no", "compress=zlib:", "compress=zlib:0",
-        "compress=zlib:10", "compress=lzo:1", "compress=zstd:0", "compress=zstd:16",
+       "compress or compress=no|lzo|zlib|zlib:0..9|zstd|zstd:0..15",
+       {"compress=", "compress=zlib:", "compress=zlib:10", "compress=lzo:1", "compress=zstd:16",
         "compress=zstd:-1", "compress=zstd3", "compress=ZSTD"}},
-      {"btrfs",
-       "compress-force=zlib[:1..9]|lzo|zstd[:1..15]",
-       {"compress-force", "compress-force=lz4"}},
-      {"btrfs", "space_cache=v2", {"space_cache", "space_cache=", "space_cache=v1"}},
-      {"btrfs", "commit=1..2147483", {"commit", "commit=0"}},
   }));
   for (const std::string& option : values)
     CHECK(why_flag_is_refused({option}, fs_type) == fmt::format("\"{}\" must be {}", option, form));
 }
 
-TEST_CASE("no volume may stop the node by errors=panic", "[model]") {
-  CHECK(why_flag_is_refused({"errors=panic"}, "ext4") ==
-        "\"errors=panic\" would stop the whole node for one damaged volume: use "
-        "errors=remount-ro|continue");
+TEST_CASE("no volume may stop the node by a panic [P-CSI-44]", "[model]") {
+  for (const char* const fs_type : {"ext4", "btrfs", ""})
+    for (const char* const option : {"errors=panic", "fatal_errors=panic"})
+      CHECK(why_flag_is_refused({option}, fs_type).contains("would stop the whole node"));
 }
 
 TEST_CASE("an option of another type of file system is refused with its types", "[model]") {
@@ -136,86 +144,73 @@ TEST_CASE("an option of another type of file system is refused with its types", 
         "\"logbufs=4\" is only for xfs, but fs_type is \"ext4\"");
   CHECK(why_flag_is_refused({"commit=5"}, "xfs") ==
         "\"commit=5\" is only for ext4 and btrfs, but fs_type is \"xfs\"");
-  CHECK(why_flag_is_refused({"data=ordered"}, "btrfs") ==
-        "\"data=ordered\" is only for ext4, but fs_type is \"btrfs\"");
-  CHECK(why_flag_is_refused({"ssd"}, "") == "\"ssd\" is only for btrfs, but fs_type is \"\"");
+  // The volume may have any file system.
+  for (const char* const option : {"data=ordered", "nouuid", "ssd"})
+    CHECK(is_of_file_system(option, ""));
 }
 
-TEST_CASE("an option that CSI volumes do not have is refused with all that they have", "[model]") {
-  CHECK(why_flag_is_refused({"usrquota"}, "xfs") ==
-        "\"usrquota\" is not one of noatime, nodiratime, relatime, noexec, strictatime, nosuid, "
-        "nodev, ro, rw, lazytime, sync, dirsync, discard, nodiscard, allocsize=4k..1g, "
-        "logbufs=2..8, logbsize=16k..256k, largeio, swalloc, context=\"LABEL\"");
-  const std::string fs_type = GENERATE("ext4", "xfs", "btrfs");
-  for (const std::string& option : Flags{"",
-                                         " ",
+TEST_CASE("an option that is unknown or reaches outside the volume is refused [P-CSI-44]",
+          "[model]") {
+  const std::string fs_type = GENERATE("ext4", "xfs", "btrfs", "");
+  for (const std::string& option : Flags{" ",
                                          "=",
                                          "=1",
-                                         "suid",
-                                         "dev",
-                                         "exec",
-                                         "atime",
-                                         "async",
                                          "remount",
                                          "bind",
-                                         "defaults",
-                                         "noload",
-                                         "norecovery",
-                                         "nouuid",
-                                         "rescue=all",
-                                         "subvol=a",
+                                         "rbind",
+                                         "move",
+                                         "shared",
+                                         "loop",
                                          "device=/dev/sda",
                                          "logdev=/dev/sda",
+                                         "rtdev=/dev/sda",
                                          "journal_path=/dev/sda",
-                                         "usrjquota=a",
+                                         "journal_dev=2048",
+                                         "X-mount.mkdir",
+                                         "check_int",
                                          "NOATIME",
                                          "noatime ",
                                          " noatime",
                                          "noatime=1",
                                          "ro=1",
                                          "noatime\n",
-                                         "noatime\t",
-                                         "x-mount.mkdir",
-                                         "loop",
-                                         "user",
-                                         "fscontext=\"a:b:c\"",
-                                         "defcontext=a:b:c",
-                                         "rootcontext=a:b:c",
                                          "\"noatime\"",
                                          "--bind",
-                                         "discard=async",
                                          std::string("noatime\0", 8),
                                          std::string("\0", 1)}) {
     CAPTURE(option, fs_type);
-    CHECK(
-        why_flag_is_refused({option}, fs_type).find("\"" + option + "\" is not one of noatime, ") ==
-        0);
+    CHECK(why_flag_is_refused({option}, fs_type).contains("csi.extra-mount-options"));
   }
 }
 
-TEST_CASE("no option of a CSI volume contradicts another or is given twice", "[model]") {
-  const auto [first, second, fs_type] = GENERATE(table<std::string, std::string, std::string>({
-      {"ro", "rw", "ext4"},
-      {"noatime", "relatime", "ext4"},
-      {"noatime", "strictatime", "xfs"},
-      {"relatime", "strictatime", "btrfs"},
-      {"discard", "nodiscard", "ext4"},
-      {"barrier", "nobarrier", "ext4"},
-      {"data=ordered", "data=journal", "ext4"},
-      {"commit=5", "commit=6", "ext4"},
-      {"errors=continue", "errors=remount-ro", "ext4"},
-      {"logbsize=16k", "logbsize=16384", "xfs"},
-      {"compress=zstd", "compress-force=zstd", "btrfs"},
-      {"compress=zstd", "compress=lzo", "btrfs"},
-      {"ssd", "nossd", "btrfs"},
-      {"context=\"a:b:c\"", "context=a:b:c", "ext4"},
+TEST_CASE("an administrator can permit further options [P-CFG-65]", "[model]") {
+  const Flags extra{"logdev", "max_open_zones=8"};
+  CHECK(parse_csi_options(Flags{"logdev=/dev/log,max_open_zones=8"}, "xfs", extra) ==
+        CsiOptions{.file_system = {"logdev=/dev/log", "max_open_zones=8"}});
+  for (const char* const option : {"max_open_zones=9", "rtdev=/dev/a", "logdev=\"a,rtdev=b\""})
+    CHECK_FALSE(parse_csi_options(Flags{option}, "xfs", extra));
+}
+
+TEST_CASE("options are read as by mount(8): the later one wins [P-CSI-44]", "[model]") {
+  const auto [flag, expected] = GENERATE(table<std::string, CsiOptions>({
+      {"defaults,nofail,_netdev,auto,x-systemd.automount,,", {}},
+      {"ro,rw", {}},
+      {"rw,ro,ro", {.read_only = true}},
+      {"noatime,noatime", {.place = {"noatime"}}},
+      {"noatime,strictatime", {.place = {"strictatime"}}},
+      {"noatime,norelatime", {.place = {"noatime"}}},
+      {"noatime,atime,nosuid,suid,sync,async,lazytime,nolazytime", {}},
+      {"user,exec", {.place = {"nosuid", "nodev"}}},
+      {"discard,nodiscard,discard", {.file_system = {"nodiscard", "discard"}}},
+      {"context=a:b:c,context=d:e:f", {.context = "d:e:f"}},
+      {"defcontext=a:b:c", {.file_system = {"defcontext=\"a:b:c\""}}},
   }));
-  CHECK(why_flag_is_refused({first, "noexec", second}, fs_type) ==
-        "\"" + second + "\" and \"" + first + "\" exclude each other");
-  CHECK(why_flag_is_refused({second, first}, fs_type) ==
-        "\"" + first + "\" and \"" + second + "\" exclude each other");
-  CHECK(why_flag_is_refused({first, "nodev", first}, fs_type) ==
-        "\"" + first + "\" is given twice");
+  CAPTURE(flag);
+  CHECK(parse_csi_options(Flags{flag}, "ext4") == expected);
+}
+
+TEST_CASE("the options of a file system must fit the page that the kernel takes", "[model]") {
+  CHECK(why_flag_is_refused({"subvol=" + std::string(3000, 'a')}, "btrfs").contains("longer than"));
 }
 
 TEST_CASE("options of CSI volumes that go together are accepted", "[model]") {
@@ -270,7 +265,7 @@ TEST_CASE("only a comma outside quotes separates options", "[model]") {
   CHECK(parse_csi_options(Flags{"noatime,nosuid,context=\"a:b:c:s0:c1,c25\""}, "xfs") == expected);
   // Without quotes the label ends at the comma.
   CHECK(parse_csi_options(Flags{"context=a:b:c,noatime,nosuid"}, "xfs")->context == "a:b:c");
-  CHECK(why_option_is_refused({"context=a:b:c:s0:c1,c2"}, "c2", "xfs").contains("is not one of"));
+  CHECK(why_option_is_refused({"context=a:b:c:s0:c1,c2"}, "c2", "xfs").contains("is unknown"));
   // The quotes are not closed.
   for (const std::string& option : Flags{"context=\"a:b:c,noatime", "context=\"a\"\",noatime"})
     CHECK(why_option_is_refused({"nosuid," + option}, option, "xfs").contains("must be context="));
@@ -278,29 +273,14 @@ TEST_CASE("only a comma outside quotes separates options", "[model]") {
 
 TEST_CASE("each option of a flag is checked as if it was alone", "[model]") {
   const auto [flag, option, why] = GENERATE(table<std::string, std::string, std::string>({
-      {"noatime,suid", "suid", "is not one of"},
-      {"suid,noatime", "suid", "is not one of"},
-      {"context=\"a:b:c\",suid", "suid", "is not one of"},
-      {"noatime, nosuid", " nosuid", "is not one of"},
-      {",", "", "is not one of"},
-      {"noatime,", "", "is not one of"},
-      {",noatime", "", "is not one of"},
-      {"noatime,,nosuid", "", "is not one of"},
-      {"noatime,\"nosuid,nodev\"", "\"nosuid,nodev\"", "is not one of"},
-      {std::string("noatime\0,suid", 13), std::string("noatime\0", 8), "is not one of"},
-      {"data=ordered,commit=0", "commit=0", "must be commit="},
+      {"noatime,bind", "bind", "is unknown"},
+      {"bind,noatime", "bind", "is unknown"},
+      {"context=\"a:b:c\",bind", "bind", "is unknown"},
+      {"noatime, nosuid", " nosuid", "is unknown"},
+      {"noatime,\"nosuid,nodev\"", "\"nosuid,nodev\"", "is unknown"},
       {"data=\"ordered,journal\"", "data=\"ordered,journal\"", "must be data="},
       {"noatime,logbufs=4", "logbufs=4", "is only for xfs"},
-      {"ro,noatime,rw", "rw", "and \"ro\" exclude each other"},
-      {"noatime,nosuid,noatime", "noatime", "is given twice"},
   }));
   CAPTURE(flag);
   CHECK(why_option_is_refused({"nodev", flag}, option, "ext4").contains(why));
-}
-
-TEST_CASE("options in different flags may exclude each other", "[model]") {
-  CHECK(why_option_is_refused({"noexec,ro", "noatime,rw"}, "rw", "ext4") ==
-        "\"rw\" and \"ro\" exclude each other");
-  CHECK(why_option_is_refused({"noexec,ro", "noatime,ro"}, "ro", "ext4") ==
-        "\"ro\" is given twice");
 }

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "lvmd/model/kubelet_target.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::model;
@@ -65,8 +65,8 @@ TEST_CASE("the four forms of kubelet's targets are parsed and formed again", "[m
   CHECK(is_parsed(pod_device("pvc-1", kPodUid), {TargetKind::kPodDevice, "pvc-1", kPodUid}));
   CHECK(is_parsed(pod_mount(kPodUid, "pvc-1"), {TargetKind::kPodMount, "pvc-1", kPodUid}));
   CHECK(place_of({TargetKind::kPodMount, "pvc-1", "uid"}, kKubelet) ==
-        MountPlace{"/var/lib/kubelet",
-                   {"pods", "uid", "volumes", "kubernetes.io~csi", "pvc-1", "mount"}});
+        MountPlace{"/var/lib/kubelet/pods",
+                   {"uid", "volumes", "kubernetes.io~csi", "pvc-1", "mount"}});
 }
 
 TEST_CASE("a refused target of kubelet names the field, the path and the forms", "[model]") {

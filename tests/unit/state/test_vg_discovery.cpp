@@ -1,8 +1,8 @@
-#include <catch2/catch.hpp>
 #include <filesystem>
 #include <fstream>
 
 #include "lvmd/state/vg_discovery.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/metadata/pv_image.hpp"
 
 using namespace lvmd;
@@ -79,8 +79,8 @@ TEST_CASE("the query is for one group, without a lock [P-RUN-10]", "[state]") {
   REQUIRE(access);
   CHECK_THAT(access->devices.front(), Catch::StartsWith("/dev/vgs,"));
   CHECK_THAT(access->devices.front(), Catch::Contains(R"(devices{hints="none"})"));
-  CHECK_THAT(access->devices.front(),
-             Catch::EndsWith(R"(devices{filter=["r|.*|"]},--nolocking,vg0)"));
+  CHECK_THAT(access->devices.front(), Catch::Contains(R"(devices{filter=["r|.*|"]})") &&
+                                          Catch::EndsWith(",--nolocking,vg0"));
 }
 
 TEST_CASE("a group with another UUID is refused while the record exists [P-STATE-11]", "[state]") {

@@ -3,10 +3,10 @@
 #include <sys/un.h>
 
 #include <array>
-#include <catch2/catch.hpp>
 #include <cstring>
 
 #include "lvmd/supervisor/listening_sockets.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 
 using namespace lvmd;
@@ -65,7 +65,7 @@ TEST_CASE("missing folders of a socket for kubelet are created with mode 0750 [P
   const std::string path = directory.file("plugins/topolvm.io/csi.sock");
   CHECK_FALSE(listen_on(at(path)));
   SocketSpec spec = at(path);
-  spec.makes_folders = true;
+  spec.directory_mode = 0750;
   REQUIRE(listen_on(spec));
   CHECK(answers(path) == false);  // The socket is closed; its file stays.
   for (const char* const name : {"plugins", "plugins/topolvm.io"}) {

@@ -1,8 +1,8 @@
 #include <algorithm>
-#include <catch2/catch.hpp>
 #include <vector>
 
 #include "lvmd/supervisor/options.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::supervisor;
 
@@ -51,6 +51,7 @@ TEST_CASE("TopoLVM's flags without effect are accepted and named [P-CLI-5]", "[s
   const auto parsed = parse(
       {"--profiling-bind-address=:6060", "-v", "3", "--logtostderr", "--zap-log-level=debug"});
   REQUIRE(parsed.options);
+  CHECK(parse({"--v=3"}).options);
   for (const char* const name :
        {"--profiling-bind-address", "-v", "--logtostderr", "--zap-log-level"}) {
     CAPTURE(name);

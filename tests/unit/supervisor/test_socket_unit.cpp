@@ -1,28 +1,17 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/supervisor/socket_unit.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::supervisor;
 
-TEST_CASE("lvmd-csi.socket with the paths of the defaults is right for csi: {} [P-CLI-10]",
-          "[supervisor]") {
-  CHECK_FALSE(
-      compare_with_socket_unit({}, {"/var/lib/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock",
-                                    "/var/lib/kubelet/plugins/topolvm.io/csi.sock"}));
+TEST_CASE("a socket unit with the needed paths in any order is right [P-CLI-10]", "[supervisor]") {
+  CHECK_FALSE(compare_with_socket_unit("lvmd-csi.socket", {"/a", "/b"}, {"/b", "/a"}));
 }
 
-TEST_CASE("a unit with other paths is reported with the needed ones and the remedy [P-CLI-10]",
-          "[supervisor]") {
-  const config::CsiSettings csi{.kubelet_root = "/srv/kubelet"};
-  const auto problem = compare_with_socket_unit(
-      csi, {csi.socket_path(), "/var/lib/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock"});
+TEST_CASE("a unit with other paths is reported with its drop-in [P-CLI-10]", "[supervisor]") {
+  const auto problem = compare_with_socket_unit("lvmd-csi.socket", {"/a", "/b"}, {"/a", "/c"});
   REQUIRE(problem);
-  CHECK(*problem ==
-        "csi: lvmd needs the sockets /srv/kubelet/plugins/topolvm.io/csi.sock and "
-        "/srv/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock, but lvmd-csi.socket has "
-        "/srv/kubelet/plugins/topolvm.io/csi.sock and "
-        "/var/lib/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock: run systemctl edit "
-        "lvmd-csi.socket and set, below [Socket], ListenStream= (empty) and then ListenStream= for "
-        "each path");
+  CHECK(problem->starts_with("lvmd-csi.socket listens on /a and /c."));
+  CHECK(problem->contains("/etc/systemd/system/lvmd-csi.socket.d/paths.conf"));
+  CHECK(problem->ends_with("\n[Socket]\nListenStream=\nListenStream=/a\nListenStream=/b"));
 }

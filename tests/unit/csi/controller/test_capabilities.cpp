@@ -1,7 +1,7 @@
-#include <catch2/catch.hpp>
 #include <string>
 
 #include "csi/controller/capabilities.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 
 using namespace lvmd;
@@ -25,6 +25,15 @@ Capabilities both(const api::VolumeCapability& one, const api::VolumeCapability&
 }
 
 }  // namespace
+
+TEST_CASE("the controller accepts the mount options that the nodes permit [C-CLI-12]",
+          "[csi][controller]") {
+  api::VolumeCapability capability;
+  capability.mutable_access_mode()->set_mode(api::VolumeCapability::AccessMode::SINGLE_NODE_WRITER);
+  capability.mutable_mount()->add_mount_flags("journal_path=/dev/journal");
+  CHECK_FALSE(check_capability(capability));
+  CHECK(check_capability(capability, {.extra_mount_options = {"journal_path"}}));
+}
 
 TEST_CASE("the access modes of one node are supported, all others are not [C-CAP-1]",
           "[csi][controller]") {

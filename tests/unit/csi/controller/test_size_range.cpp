@@ -1,7 +1,8 @@
-#include <catch2/catch.hpp>
 #include <limits>
 
+#include "csi/controller/capabilities.hpp"
 #include "csi/controller/size_range.hpp"
+#include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi/controller/sample_objects.hpp"
 
 using namespace lvmd;
@@ -66,8 +67,41 @@ TEST_CASE("a volume with a source has at least the size of the source [C-SIZE-3]
   CHECK(size_in({}, Bytes{3 * kGi}) == 3 * kGi);
   CHECK(size_in({.required = 3 * kGi}, Bytes{3 * kGi}) == 3 * kGi);
   CHECK(size_in({.required = 4 * kGi}, Bytes{3 * kGi}) == 4 * kGi);
-  CHECK(size_in({.required = 2 * kGi}, Bytes{3 * kGi}) == kTooSmall);
+  // A claim of 1G has a volume of 239 extents.
+  CHECK(size_in({.required = 1'000'000'000}, Bytes{239 << 22}) == 239 << 22);
+  CHECK(size_in({.required = 2 * kGi, .limit = 2 * kGi}, Bytes{3 * kGi}) == kTooSmall);
   CHECK(size_in({.limit = 2 * kGi}, Bytes{3 * kGi}) == kTooSmall);
+}
+
+TEST_CASE("a size is raised to the minimum of its file system, within the limit [C-SIZE-5]",
+          "[csi][controller]") {
+  constexpr std::int64_t kMi = 1 << 20;
+  const auto [type, required, limit, size] =
+      GENERATE_COPY(table<std::string, std::int64_t, std::int64_t, std::int64_t>({
+          {"xfs", 100 * kMi, 0, 300 * kMi},
+          {"xfs", 1, 300 * kMi, 300 * kMi},
+          {"xfs", 100 * kMi, 299 * kMi, kTooSmall},
+          {"xfs", 0, 100 * kMi, kTooSmall},
+          {"xfs", 301 * kMi, 0, 301 * kMi},
+          {"xfs", 0, 0, kGi},
+          {"btrfs", 100 * kMi, 0, 200 * kMi},
+          {"ext4", kMi, 0, 32 * kMi},
+          {"ext3", kMi, 0, 32 * kMi},
+          {"", kMi, 0, 32 * kMi},
+          {"block", kMi, 0, kMi},
+      }));
+  CAPTURE(type, required, limit);
+  Capabilities capabilities;
+  if (type == "block")
+    capabilities.Add()->mutable_block();
+  else
+    capabilities.Add()->mutable_mount()->set_fs_type(type);
+  const auto wanted =
+      wanted_size({.required = required, .limit = limit}, {}, minimum_size(capabilities));
+  CHECK((wanted ? wanted->value : -static_cast<std::int64_t>(wanted.error().code)) == size);
+  // A clone has the file system of its source.
+  CHECK(wanted_size({.required = kMi}, Bytes{4 * kMi}, minimum_size(capabilities))->value ==
+        4 * kMi);
 }
 
 TEST_CASE("a size is in the range if it is at least required and at most the limit [C-SAME-1]",

@@ -1,9 +1,9 @@
-#include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/launcher/mount_job.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts;
@@ -176,9 +176,8 @@ TEST_CASE("only a volume of a configured group is staged, at a staging target [P
   SECTION("no target") { stage.clear_target(); }
   SECTION("a part that is a path") { stage.mutable_target()->set_volume("../.."); }
   SECTION("another file system") { stage.set_fs_type("overlay"); }
-  SECTION("an unknown flag") { stage.add_mount_flags("suid"); }
+  SECTION("an unknown flag") { stage.add_mount_flags("bind"); }
   SECTION("a flag of another file system") { stage.set_fs_type("ext4"); }
-  SECTION("a flag of another file system than the default") { stage.clear_fs_type(); }
   CHECK(is_refused(job, kCsiLimits));
 }
 
@@ -208,7 +207,7 @@ TEST_CASE(
   }
   SECTION("from nowhere") { publish.clear_staging(); }
   SECTION("another file system") { publish.set_fs_type("overlay"); }
-  SECTION("an unknown flag") { publish.add_mount_flags("suid"); }
+  SECTION("an unknown flag") { publish.add_mount_flags("bind"); }
   CHECK(is_refused(job, kCsiLimits));
 }
 
