@@ -49,6 +49,10 @@ threads_dep = dependency('threads')
 
 libexecdir = get_option('prefix') / get_option('libexecdir')
 
+if get_option('portable')
+  subdir('packaging/portable')
+endif
+
 subdir('protos')
 subdir('lvmd')
 subdir('csi')

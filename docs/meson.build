@@ -1,3 +1,4 @@
+install_data('examples/lvmd.yaml', install_dir: get_option('datadir') / 'lvmd')
 install_man(
   'man/csi-controller.8',
   'man/lvmd.8',

@@ -7,6 +7,13 @@ configure_file(
   install: true,
   install_dir: unit_dir,
 )
+configure_file(
+  input: 'lvmd-reconciler.service.in',
+  output: 'lvmd-reconciler.service',
+  configuration: {'bindir': get_option('prefix') / get_option('bindir')},
+  install: true,
+  install_dir: unit_dir,
+)
 install_data('lvmd.socket', 'lvmd-ro.socket', 'lvmd-csi.socket', install_dir: unit_dir)
 configure_file(
   input: 'lvmd.sysusers.in',
@@ -15,4 +22,5 @@ configure_file(
   install: true,
   install_dir: get_option('prefix') / 'lib/sysusers.d',
 )
+install_data('../packaging/host-setup', install_dir: libexecdir, install_mode: 'rwxr-xr-x')
 install_data('lvmd.tmpfiles', rename: 'lvmd.conf', install_dir: get_option('prefix') / 'lib/tmpfiles.d')

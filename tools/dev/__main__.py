@@ -9,8 +9,8 @@ from tests.torture import command as torture_command
 from tools.bench import command as bench_command
 
 from . import (
-    demo_command, evidence_command, fresh_command, image_command, lint_command, process,
-    tests_command, vm_command,
+    demo_command, evidence_command, fresh_command, image_command, lint_command, package_command,
+    process, tests_command, vm_command,
 )
 from .build import build
 from .errors import DevError
@@ -32,8 +32,8 @@ def _parser() -> argparse.ArgumentParser:
         description="Configures and compiles with g++ into build/gcc. Warnings are errors.")
     compile_.set_defaults(run=_build)
     for module in (
-        demo_command, tests_command, torture_command, bench_command, image_command, vm_command,
-        lint_command, evidence_command, fresh_command,
+        demo_command, tests_command, torture_command, bench_command, image_command,
+        package_command, vm_command, lint_command, evidence_command, fresh_command,
     ):
         module.add_parser(commands)
     return parser

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -30,9 +31,11 @@ class Image:
     """The size of its files in bytes, not compressed."""
 
 
-def build_image(installed: Path, program: str, output: Path) -> Image:
+def build_image(installed: Path, program: str, output: Path,
+                linked_in: Sequence[str] = _COMPILED_IN) -> Image:
     """Makes the image of `program`, one of PROGRAMS, from `installed` (made by `meson install
     --destdir` for this host) in the folder `output`, and its list of contents. Raises ImageError.
+    `linked_in`: the Debian packages whose code is part of the program.
 
     The same program and the same Debian packages give the same bytes.
     """
@@ -59,7 +62,7 @@ def build_image(installed: Path, program: str, output: Path) -> Image:
     used = sorted({file.package for file in tree.files.values() if file.package})
     listing = sbom.document(program, version, digest, time, tree,
                             [debian.described(package) for package in used],
-                            [debian.described(package) for package in _COMPILED_IN])
+                            [debian.described(package) for package in linked_in])
     stem = f"{program}-{version}-{architecture}"
     made = Image(output / f"{stem}.oci.tar", output / f"{stem}.spdx.json", name, digest, tree.size)
     output.mkdir(parents=True, exist_ok=True)

@@ -1,0 +1,54 @@
+# Packs the files of the Debian package. `./dev package` defines `lvmd_version` and `lvmd_tree`.
+Name: lvmd
+Version: %{lvmd_version}
+Release: 1
+Summary: Service that manages LVM volumes for Kubernetes and other clients
+License: Apache-2.0
+Requires: lvm2 >= 2.03.11, device-mapper-persistent-data, systemd, systemd-udev, kmod, e2fsprogs, xfsprogs
+Recommends: ca-certificates
+
+%global debug_package %{nil}
+%global __os_install_post %{nil}
+%global _build_id_links none
+%global __provides_exclude_from ^/usr/lib/lvmd/
+%global __requires_exclude ^libprometheus-cpp
+
+%description
+lvmd creates, expands, snapshots, mounts, backs up and removes the LVM volumes
+of a node. It serves gRPC on Unix sockets, is the CSI node plugin for kubelet,
+and is a drop-in replacement for the lvmd of TopoLVM.
+
+%install
+cp -a %{lvmd_tree}/etc %{lvmd_tree}/usr %{buildroot}/
+rm -r %{buildroot}/usr/share/initramfs-tools %{buildroot}/usr/share/lintian
+rm %{buildroot}/usr/share/doc/lvmd/changelog.gz %{buildroot}/usr/share/doc/lvmd/copyright
+install -D -m 644 %{_sourcedir}/LICENSE %{buildroot}/usr/share/licenses/lvmd/LICENSE
+# Only Debian has ".1" at the end of these names.
+for program in %{buildroot}/usr/lib/lvmd/lvmd-* %{buildroot}/usr/sbin/lvmd; do
+  for library in $(patchelf --print-needed $program | grep '^libdevmapper'); do
+    patchelf --replace-needed $library ${library%%.1} $program
+  done
+done
+
+%post
+/usr/lib/lvmd/host-setup installed
+
+%preun
+if [ $1 = 0 ]; then /usr/lib/lvmd/host-setup removing; fi
+
+%postun
+if [ $1 = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
+
+%files
+%license /usr/share/licenses/lvmd
+%doc /usr/share/doc/lvmd
+%dir /etc/topolvm
+/usr/sbin/lvmd
+/usr/lib/lvmd
+/usr/lib/dracut/dracut.conf.d/*
+/usr/lib/systemd/system/*
+/usr/lib/sysusers.d/*
+/usr/lib/tmpfiles.d/*
+/usr/lib/udev/rules.d/*
+/usr/share/lvmd
+/usr/share/man/man*/*

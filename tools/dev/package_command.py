@@ -1,0 +1,152 @@
+"""`./dev package` makes the files of a release (docs/releasing.md)."""
+
+from __future__ import annotations
+
+import argparse
+import email.utils
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+from tools.go import build as go_tools
+from tools.image import PROGRAMS, ImageError, build_image, debian
+from tools.package import contents, symbols
+
+from . import packages, process, vm_session
+from .errors import DevError
+from .paths import BUILD, CACHE, ROOT
+from .progress import Progress
+
+OUTPUT = BUILD / "packages"
+_VERSION = re.compile(r"(?m)^  version: '(.+)',$")
+
+
+def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
+    parser = commands.add_parser(
+        "package",
+        help="make the .deb and .rpm packages and the container images",
+        description="Builds the files of a release from the files that git tracks, and checks them "
+        "with lintian and for symbols that a supported host lacks. Needs Debian 12. The first run "
+        "takes about 15 minutes with two CPUs.",
+    )
+    parser.add_argument("--output", type=Path, metavar="DIR", default=OUTPUT,
+                        help="the directory for the files; default: build/packages")
+    parser.add_argument("--version", default=version(),
+                        help="another version number than that in meson.build, for tests")
+    parser.set_defaults(run=run)
+
+
+def version() -> str:
+    """The project's version number."""
+    return _VERSION.findall((ROOT / "meson.build").read_text(encoding="utf-8"))[0]
+
+
+def run(arguments: argparse.Namespace, progress: Progress) -> int:
+    for path in make(progress, arguments.output.resolve(), arguments.version):
+        print(f"{path.stat().st_size / 1e6:6.1f} MB  {os.path.relpath(path)}", flush=True)
+    return 0
+
+
+def make(progress: Progress, output: Path, number: str, work: Path = BUILD / "package") -> list[Path]:
+    """Returns the files that it has put into `output`. Replaces the directory `work`."""
+    if debian.codename() != "bookworm":
+        raise DevError("packages are built on Debian 12, so that older hosts can run them: "
+                       "use a container of it")
+    packages.ensure("base", "build", "package")
+    time = int(os.environ.get("SOURCE_DATE_EPOCH") or _output("git", "log", "-1", "--format=%ct"))
+    shutil.rmtree(work, ignore_errors=True)
+    source, made = work / "source", work / "made"
+    made.mkdir(parents=True)
+    _copy_sources(source, number, time)
+    modules = _add_third_party(source / "debian/third-party", progress)
+    env = process.environment() | {"SOURCE_DATE_EPOCH": str(time), "CXX": "ccache g++"}
+    process.logged("building the Debian packages",
+                   ["env", "--chdir", source, "dpkg-buildpackage", "--build=binary", "--no-sign"],
+                   progress, log_name="package-deb", env=env,
+                   on_line=lambda line: line.startswith("[") and progress.status(line.split("]")[0][1:]))
+    debs = [Path(shutil.move(path, made)) for path in sorted(work.glob("*.deb"))]
+    _check(source / "debian/lvmd", debs, progress)
+    rpm = _make_rpm(work, source / "debian/lvmd", number, env, progress)
+    (made / f"lvmd-packages-{number}.spdx.json").write_text(
+        contents.spdx(number, time, [*debs, Path(shutil.move(rpm, made))], modules), encoding="utf-8")
+    _make_images(source / "debian/tmp", made, progress)
+    files = sorted(made.iterdir())
+    (made / "SHA256SUMS").write_text("".join(
+        f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in files))
+    output.mkdir(parents=True, exist_ok=True)
+    _remove_previous(output)
+    return [Path(shutil.copy(path, output)) for path in sorted(made.iterdir())]
+
+
+def _output(*command: str | Path) -> str:
+    return subprocess.run(command, cwd=ROOT, check=True, capture_output=True, text=True).stdout
+
+
+def _copy_sources(source: Path, number: str, time: int) -> None:
+    for name in _output("git", "ls-files").splitlines():
+        if name.split("/")[0] not in ("tests", "tools") and (ROOT / name).exists():
+            (source / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, source / name)
+    project = source / "meson.build"
+    project.write_text(_VERSION.sub(f"  version: '{number}',", project.read_text(encoding="utf-8")),
+                       encoding="utf-8")
+    shutil.copytree(source / "packaging/debian", source / "debian")
+    maintainer = re.findall("Maintainer: (.+)", (source / "debian/control").read_text())[0]
+    (source / "debian/changelog").write_text(
+        f"lvmd ({number}) stable; urgency=medium\n\n  * See CHANGELOG.md.\n\n"
+        f" -- {maintainer}  {email.utils.formatdate(time).replace('-0000', '+0000')}\n")
+
+
+def _add_third_party(directory: Path, progress: Progress) -> list[contents.GoModule]:
+    """Returns the modules of restic."""
+    directory.mkdir()
+    restic = shutil.copy(vm_session.go_program("restic", progress), directory)
+    go = go_tools.find_go(CACHE / "go")
+    modules = contents.go_modules(_output(go, "version", "-m", restic))
+    go_root = Path(_output(go, "env", "GOROOT").strip())
+    try:
+        text = contents.licences(modules, CACHE / "go/modules", go_root)
+    except FileNotFoundError as error:
+        raise DevError(f"a licence is missing: {error}") from error
+    (directory / "third-party-licenses").write_text(text, encoding="utf-8")
+    return modules
+
+
+def _check(tree: Path, debs: list[Path], progress: Progress) -> None:
+    programs = [tree / "usr/sbin/lvmd", *sorted((tree / "usr/lib/lvmd").glob("l*"))]
+    if found := [line for program in programs for line in symbols.problems(program)]:
+        raise DevError("a supported host cannot run this build:\n" + "\n".join(found))
+    if found := [path.name for path in programs if b"lvmd.failpoint" in path.read_bytes()]:
+        raise DevError(f"these programs have failpoints: {', '.join(found)}")
+    process.logged("lintian", ["lintian", "--allow-root", "--fail-on", "error", *debs], progress,
+                   log_name="package-lintian")
+
+
+def _make_rpm(work: Path, tree: Path, number: str, env: dict[str, str], progress: Progress) -> Path:
+    macros = {"_topdir": work / "rpm", "_sourcedir": ROOT, "lvmd_version": number, "lvmd_tree": tree,
+              "_binary_payload": "w9.zstdio", "_binary_filedigest_algorithm": 8, "_buildhost": "lvmd",
+              "use_source_date_epoch_as_buildtime": 1, "clamp_mtime_to_source_date_epoch": 1}
+    process.logged("building the RPM package",
+                   ["rpmbuild", "-bb", *(f"--define={name} {value}" for name, value in macros.items()),
+                    ROOT / "packaging/rpm/lvmd.spec"], progress, log_name="package-rpm", env=env)
+    return next((work / "rpm/RPMS").glob("*/*.rpm"))
+
+
+def _make_images(tree: Path, made: Path, progress: Progress) -> None:
+    for program in PROGRAMS:
+        subprocess.run(["strip", tree / "usr/bin" / program], check=True)
+        try:
+            with progress.step(f"packing the image of {program}"):
+                build_image(tree, program, made, contents.LINKED_IN)
+        except ImageError as error:
+            raise DevError(f"the image of {program} could not be made: {error}") from error
+
+
+def _remove_previous(output: Path) -> None:
+    """Otherwise `lvmd_*.deb` would match two versions."""
+    if (output / "SHA256SUMS").exists():
+        for line in (output / "SHA256SUMS").read_text().splitlines():
+            (output / Path(line.split()[-1]).name).unlink(missing_ok=True)
