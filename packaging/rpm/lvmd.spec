@@ -31,7 +31,7 @@ for program in %{buildroot}/usr/lib/lvmd/lvmd-* %{buildroot}/usr/sbin/lvmd; do
 done
 
 %post
-/usr/lib/lvmd/host-setup installed
+if [ $1 = 1 ]; then /usr/lib/lvmd/host-setup installed; else /usr/lib/lvmd/host-setup upgraded; fi
 
 %preun
 if [ $1 = 0 ]; then /usr/lib/lvmd/host-setup removing; fi
