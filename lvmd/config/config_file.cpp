@@ -65,9 +65,10 @@ void read_command_prefix(Mapping& root, Config& config) {
   for (ListItem& item : root.items("lvm-command-prefix")) prefix.push_back(std::move(item.text));
   // TopoLVM leaves its container with such a command. lvmd runs on the host already.
   if (!prefix.empty() && is_named_as(prefix.front(), "nsenter")) {
-    const auto program = std::find_if(
-        prefix.begin() + 1, prefix.end(),
-        [](const std::string& word) { return word.starts_with('/') || word == "lvm"; });
+    const auto program =
+        std::find_if(prefix.begin() + 1, prefix.end(), [](const std::string& word) {
+          return word.starts_with('/') || word == "lvm" || word == "env";
+        });
     if (program == prefix.end())
       return root.error("lvm-command-prefix", "names no program after nsenter: remove the key");
     prefix.erase(prefix.begin(), program);

@@ -116,7 +116,10 @@ void check_options(const Mapping& mapping, const std::vector<ListItem>& items, O
   const std::vector<std::string> arguments = texts(items);
   for (const LvcreateArgument& parsed : model::parse_lvcreate_arguments(arguments)) {
     const ListItem& item = items[parsed.index];
-    if (parsed.kind == ArgumentKind::kOption)
+    if (parsed.option == "setactivationskip" && parsed.value == "y" &&
+        find_option(items, "ignoreactivationskip") == nullptr)
+      mapping.error(item, "--setactivationskip=y leaves the volume inactive: add -K");
+    else if (parsed.kind == ArgumentKind::kOption)
       check_option(mapping, item, parsed, target);
     else if (parsed.kind == ArgumentKind::kOperand)
       check_operand(mapping, item, target);

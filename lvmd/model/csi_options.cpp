@@ -220,6 +220,12 @@ bool apply_flag(CsiOptions& options, std::string_view option) {
   return false;
 }
 
+// Options that begin with "X-mount." instruct mount(8). lvmd creates the directory in any case.
+bool is_comment(std::string_view option) {
+  if (option.starts_with("X-mount.")) return option_name(option) == "X-mount.mkdir";
+  return option.starts_with("x-") || option.starts_with("X-");
+}
+
 Status add_option(CsiOptions& options, std::string_view option, std::string_view fs_type,
                   std::span<const std::string> extra) {
   const std::string_view name = option_name(option);
@@ -236,7 +242,7 @@ Status add_option(CsiOptions& options, std::string_view option, std::string_view
     apply_flag(options, "nosuid");
     apply_flag(options, "nodev");
     if (option.starts_with("user")) apply_flag(options, "noexec");
-  } else if (!option.starts_with("x-") && !is_listed(option, kWithoutEffect) &&
+  } else if (!is_comment(option) && !is_listed(option, kWithoutEffect) &&
              !apply_flag(options, option)) {
     if (auto valid = check_type_option(option, fs_type, extra); !valid) return valid;
     std::erase(options.file_system, option);

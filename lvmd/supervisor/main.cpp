@@ -3,11 +3,14 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <filesystem>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -38,6 +41,16 @@ std::optional<std::string> problem_with(const std::string& unit,
   return lvmd::supervisor::compare_with_socket_unit(unit, needed, *paths);
 }
 
+// A relative name is searched in the PATH that systemd gives to services.
+bool is_installed(const std::string& program) {
+  const auto is_in = [&program](std::string_view directory) {
+    return ::access((std::filesystem::path{directory} / program).c_str(), X_OK) == 0;
+  };
+  return std::ranges::any_of(
+      std::array{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"},
+      is_in);
+}
+
 int check_config(const std::string& path) {
   const auto parsed = lvmd::config::load_config(path);
   if (!parsed) {
@@ -47,7 +60,7 @@ int check_config(const std::string& path) {
   for (const std::string& warning : parsed->warnings) fmt::print(stderr, "warning: {}\n", warning);
   const lvmd::config::Config& config = parsed->config;
   if (const std::string& program = config.lvm_command_prefix.front();
-      !config.is_native() && program.starts_with('/') && ::access(program.c_str(), X_OK) != 0)
+      !config.is_native() && !is_installed(program))
     fmt::print(stderr,
                "warning: {}: lvm-command-prefix: this host has no program {}: remove the key\n",
                path, program);
@@ -55,8 +68,9 @@ int check_config(const std::string& path) {
                                      std::pair{"lvmd-ro.socket", config.read_only_socket_path()}})
     if (const auto problem = problem_with(unit, {socket}))
       fmt::print(stderr,
-                 "warning: {}: socket-name: lvmd creates {} itself and refuses connections "
-                 "while it restarts, because {}\n",
+                 "warning: {}: socket-name: clients must connect to {} (--lvmd-socket of "
+                 "lvmd-reconciler). lvmd creates it itself and refuses connections while it "
+                 "restarts, because {}\n",
                  path, socket, *problem);
   if (config.csi)
     if (const auto problem =

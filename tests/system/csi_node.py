@@ -23,7 +23,8 @@ class CsiNode(TransferNode):
         self.await_serving()
 
     def await_serving(self) -> None:
-        self.shell("while ((SECONDS < 90)); do lvmd health && exit; sleep 0.2; done; exit 1")
+        self.shell("while ((SECONDS < 90)); do lvmd health &>/dev/null && exit; sleep 0.2; done; "
+                   "lvmd health")
 
     def restart(self, config: str = "") -> None:
         if config:

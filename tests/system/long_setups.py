@@ -23,7 +23,7 @@ for n in 1 2 3 4 5; do
 done
 vgcreate -q vg_r /dev/disk/by-id/virtio-data[1-5]
 mkdir -p /run/case /etc/lvm/profile
-echo 'activation { readahead = "none" }' >/etc/lvm/profile/case.profile
+echo 'activation { thin_pool_autoextend_percent = 30 }' >/etc/lvm/profile/case.profile
 echo 'report { headings = 0 }' >/etc/lvm/profile/command.profile
 """
 _CLASSES = """\
@@ -196,7 +196,7 @@ def test_lvcreate_options(host: CsiNode, options: str) -> None:
     assert too_large.code == "RESOURCE_EXHAUSTED", too_large
 
 
-@pytest.mark.parametrize("options", ["--type raid1 --stripesize 3", "--type raid6 --nosync -i 3",
+@pytest.mark.parametrize("options", ["--type raid0 -i 2 --stripesize 3", "--type raid6 --nosync -i 3",
                                      "--type cache --cachevol absent"])
 def test_wrong_lvcreate_options_are_no_lack_of_space(host: CsiNode, options: str) -> None:
     """[P-CREATE-6]"""
@@ -259,6 +259,7 @@ def test_the_spare_of_a_thin_class(host: CsiNode, spare: str, free_gib: int) -> 
     ("ext4", "ext4", "usrquota,grpquota,acl,user_xattr,barrier=0,commit=60", "usrquota"),
     ("ext4", "ext4", "rw,nofail,_netdev,x-systemd.automount,nosymfollow,lazytime", "nosymfollow"),
     ("ext4", "ext4", "stripe=32,dioread_nolock,noinit_itable,discard,errors=continue", "discard"),
+    ("ext4", "ext4", "prjquota", "prjquota"),
     ("ext4", "ext4", "ro,noload", "ro"),
     ("ext3", "ext3", "data=journal", "errors=remount-ro"),
     ("xfs", "xfs", "nouuid,prjquota", "prjquota"),
@@ -274,6 +275,16 @@ def test_mount_options(node: CsiNode, made: str, fs_type: str, flags: str, shown
     ok(node.stage("a", fs_type, flags))
     ok(node.publish("a", flags))
     assert shown in node.shell(f"findmnt -no OPTIONS {node.target('a')}").split(",")
+
+
+def test_a_damaged_ext4_is_not_written_when_it_is_staged_for_a_rescue(node: CsiNode) -> None:
+    """[P-CSI-33]"""
+    node.make("a", 32)
+    checksum = "dd if=/dev/vg_a/a bs=1M iflag=direct status=none | md5sum"
+    node.shell("mkfs.ext4 -q /dev/vg_a/a && tune2fs -E force_fsck /dev/vg_a/a")
+    before = node.shell(checksum)
+    ok(node.stage("a", "ext4", "ro,noload"))
+    assert node.shell(checksum) == before
 
 
 def test_a_mount_option_that_the_administrator_permits(host: CsiNode) -> None:
@@ -442,13 +453,16 @@ def test_clones_are_mounted_beside_their_source(node: CsiNode, fs_type: str) -> 
 
 @pytest.mark.parametrize("make", [
     "losetup -b 4096 -f --show /srv/disk.img",
-    "modprobe dm_round_robin && dmsetup create mpathb --uuid mpath-3600 --table \"0 524288 multipath 2 "
-    "queue_mode bio 0 1 1 round-robin 0 2 1 $(losetup -f --show /srv/disk.img) 1 "
-    "$(losetup -f --show /srv/disk.img) 1\" && echo /dev/mapper/mpathb",
+    # LVM recognises the paths of a multipath device only if they are SCSI or NVMe devices.
+    "modprobe dm_round_robin && modprobe scsi_debug dev_size_mb=128 add_host=2 vpd_use_hostno=0 && "
+    "until test -b /dev/sdb; do sleep 0.2; done && udevadm settle && "
+    "dmsetup create mpathb --uuid mpath-3600 --table '0 262144 multipath 2 queue_mode bio 0 1 1 "
+    "round-robin 0 2 1 /dev/sda 1 /dev/sdb 1' && echo /dev/mapper/mpathb",
 ], ids=["sectors of 4 KiB", "multipath"])
 def test_other_disks(host: CsiNode, make: str) -> None:
     """[P-STATE-7]"""
-    host.shell(f"truncate -s 256M /srv/disk.img && vgcreate vg_d $({make})")
+    host.shell(f"truncate -s 256M /srv/disk.img && vgcreate vg_d $({make}) && "
+               "lvcreate -y -L 4M -n by_hand vg_d")
     try:
         host.restart(_CLASSES + "  - {name: d, volume-group: vg_d, spare-gb: 0}\ncsi: {}\n")
         life_cycle(host, "d")

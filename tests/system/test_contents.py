@@ -325,6 +325,8 @@ class Contents(unittest.TestCase):
             node.make(name, 8)
         node.shell(f"mkfs.ext4 -q -L BOOT /dev/vg_a/{image}")
         backup = self.back_up(image)
+        # udev reads that snapshot, whose name root has chosen.
+        node.shell(f"lvremove -y -S origin={image} vg_a")
         for name, phase in (("named", "PHASE_FAILED"), (restored, "PHASE_SUCCEEDED")):
             self.check(self.as_member("lvmd.v1.TransferService/StartRestore", id=name, name=name,
                                       backup_id=backup["id"], device_class="thin", **_REPOSITORY.words()))

@@ -58,4 +58,18 @@ Status check_before_mount(const OpenVolume& volume, std::string_view fs_type) {
   return run_e2fsck(volume);
 }
 
+Status enable_project_quota(const OpenVolume& volume) {
+  const auto superblock = ext4::read_superblock(volume);
+  if (!superblock) return std::unexpected(superblock.error());
+  if (ext4::has_projects(*superblock)) return {};
+  const auto done =
+      probe::run_program({"tune2fs", "-O", "project,quota", "-Q", "prjquota", volume.path});
+  if (!done) return std::unexpected(done.error());
+  if (done->status.succeeded()) return {};
+  return fail(Code::kFailedPrecondition,
+              "the ext4 of volume {} cannot have the mount option prjquota: tune2fs {}: {}",
+              volume.name, describe(done->status), done->output)
+      .because(reason::kMountRefused);
+}
+
 }  // namespace lvmd::mounts::mounter

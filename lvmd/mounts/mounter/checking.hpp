@@ -17,4 +17,9 @@ namespace lvmd::mounts::mounter {
 // calling thread for as long as e2fsck runs.
 [[nodiscard]] Status check_before_mount(const OpenVolume& volume, std::string_view fs_type);
 
+// Gives an ext4 the features that the mount option `prjquota` needs, unless it has them
+// [P-CSI-44]. FailedPrecondition, with the output of tune2fs, when that fails. The caller and the
+// thread are as for check_before_mount().
+[[nodiscard]] Status enable_project_quota(const OpenVolume& volume);
+
 }  // namespace lvmd::mounts::mounter

@@ -20,12 +20,14 @@ constexpr std::size_t kMagic = 0x38;
 constexpr std::size_t kState = 0x3a;
 constexpr std::size_t kCompatible = 0x5c;
 constexpr std::size_t kIncompatible = 0x60;
+constexpr std::size_t kReadOnlyCompatible = 0x64;
 constexpr std::size_t kBlocksHigh = 0x150;
 constexpr std::uint32_t kMagicNumber = 0xef53;
 constexpr std::uint32_t k64Bit = 0x80;
 constexpr std::uint32_t kCleanlyUnmounted = 0x1;
 constexpr std::uint32_t kErrorsRecorded = 0x2;
 constexpr std::uint32_t kHasJournal = 0x4;
+constexpr std::uint32_t kProject = 0x2000;
 constexpr std::uint32_t kMaxLogBlockSize = 6;
 
 std::uint32_t number_at(const Superblock& superblock, std::size_t offset, std::size_t size = 4) {
@@ -61,6 +63,10 @@ bool asks_for_check(const Superblock& superblock) {
   const std::uint32_t state = number_at(superblock, kState, 2);
   const bool has_journal = (number_at(superblock, kCompatible) & kHasJournal) != 0;
   return (state & kErrorsRecorded) != 0 || (!has_journal && (state & kCleanlyUnmounted) == 0);
+}
+
+bool has_projects(const Superblock& superblock) {
+  return (number_at(superblock, kReadOnlyCompatible) & kProject) != 0;
 }
 
 Result<FileSystemSize> measure(const MountedFileSystem& mounted) {

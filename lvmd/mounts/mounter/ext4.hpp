@@ -23,6 +23,10 @@ using Superblock = std::array<std::uint8_t, 1024>;
 // the kernel replays it. False for a superblock that is not one of ext4. Pure.
 [[nodiscard]] bool asks_for_check(const Superblock& superblock);
 
+// True if the file system has the feature `project`, without which the kernel refuses the mount
+// option `prjquota`. Pure.
+[[nodiscard]] bool has_projects(const Superblock& superblock);
+
 // Returns the size of the mounted file system.
 [[nodiscard]] Result<FileSystemSize> measure(const MountedFileSystem& mounted);
 

@@ -87,8 +87,12 @@ class Mounting {
   }
 
   Status check_content() const {
-    if (!request_.check || is_mounted()) return {};
-    return check_before_mount(volume_, fs_type_);
+    // A read-only mount writes nothing, so that it can rescue the data of a damaged file system.
+    if (!request_.check || read_only_ || is_mounted()) return {};
+    if (auto checked = check_before_mount(volume_, fs_type_); !checked) return checked;
+    if (fs_type_ == "ext4" && std::ranges::count(request_.options.file_system, "prjquota") > 0)
+      return enable_project_quota(volume_);
+    return {};
   }
 
   // Returns the mount at `path` if it is what the job requests, or nothing if nothing is mounted

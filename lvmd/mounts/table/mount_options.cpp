@@ -60,8 +60,7 @@ MountArguments mount_arguments(const MountSpec& spec) {
   for (const std::string& option : spec.file_system_options) {
     const unsigned long flag = flag_of(option);
     arguments.flags |= flag;
-    const bool is_for_reading = option.starts_with("subvol") || option.starts_with("rescue=") ||
-                                option.contains("context=");
+    const bool is_for_reading = spec.fs_type != "ext4" || option.contains("context=");
     if (flag == 0 && (!spec.read_only || is_for_reading)) add(arguments.data, option);
   }
   // Without the option the superblock decides, and it can ask for a kernel panic.

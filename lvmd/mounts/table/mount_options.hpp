@@ -34,8 +34,8 @@ struct MountArguments {
   friend bool operator==(const MountArguments&, const MountArguments&) = default;
 };
 
-// A read-only mount does no recovery and writes nothing to the device. It does not get the options
-// that affect how the file system writes, because ext4 without its journal refuses some of them.
+// A read-only mount does no recovery and writes nothing to the device. An ext4 then does not get
+// the options of the file system, because it refuses some of them without its journal.
 [[nodiscard]] MountArguments mount_arguments(const MountSpec& spec);
 
 // The attributes of a bind mount for mount_setattr(2) (MOUNT_ATTR_*). Options of the file system

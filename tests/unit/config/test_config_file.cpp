@@ -32,6 +32,8 @@ TEST_CASE("a leading nsenter is dropped, because lvmd runs on the host [P-CFG-29
   CHECK(config_of(with(nsenter + ", /usr/sbin/lvm]\n")).is_native());
   CHECK(config_of(with(nsenter + ", --, /opt/lvm, -q]\n")).lvm_command_prefix ==
         std::vector<std::string>{"/opt/lvm", "-q"});
+  CHECK(config_of(with(nsenter + ", env, A=b, /sbin/lvm]\n")).lvm_command_prefix ==
+        std::vector<std::string>{"env", "A=b", "/sbin/lvm"});
   CHECK(error_of(with(nsenter + "]\n")).contains("remove the key"));
 }
 

@@ -39,6 +39,7 @@ TEST_CASE("options that lvmd cannot work with are rejected [P-CFG-40]", "[config
       {"-t", "-t (--test) creates no volume"},
       {"-an", "--activate=n leaves the volume inactive"},
       {"--activate, ln", "--activate=ln leaves the volume inactive"},
+      {"-ky", "--setactivationskip=y leaves the volume inactive: add -K"},
       {"--addtag=lvmd.v1:class=x", "adds a tag that begins with lvmd.v1:"},
       {"-T", "--thin= needs a class of type thin"},
       {"--type=thin", "--type=thin needs a class of type thin"},

@@ -166,7 +166,7 @@ TEST_CASE("an option that is unknown or reaches outside the volume is refused [P
                                          "rtdev=/dev/sda",
                                          "journal_path=/dev/sda",
                                          "journal_dev=2048",
-                                         "X-mount.mkdir",
+                                         "X-mount.subdir=a",
                                          "check_int",
                                          "NOATIME",
                                          "noatime ",
@@ -193,7 +193,7 @@ TEST_CASE("an administrator can permit further options [P-CFG-65]", "[model]") {
 
 TEST_CASE("options are read as by mount(8): the later one wins [P-CSI-44]", "[model]") {
   const auto [flag, expected] = GENERATE(table<std::string, CsiOptions>({
-      {"defaults,nofail,_netdev,auto,x-systemd.automount,,", {}},
+      {"defaults,nofail,_netdev,auto,x-systemd.automount,X-team,X-mount.mkdir=0700,,", {}},
       {"ro,rw", {}},
       {"rw,ro,ro", {.read_only = true}},
       {"noatime,noatime", {.place = {"noatime"}}},
