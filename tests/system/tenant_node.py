@@ -58,7 +58,11 @@ cat /proc/swaps
 def make_images(node: Node, group: str, *names: str) -> None:
     """Makes files of these names in IMAGES. `group` is the node's volume group."""
     node.write("/run/hostile_images.sh", _SCRIPT)
-    node.shell(f"bash /run/hostile_images.sh {IMAGES} {group} {' '.join(names)}")
+    command = f"bash /run/hostile_images.sh {IMAGES} {group} {' '.join(names)}"
+    if "lvm_absent_name" in names:
+        # The image is made on a loop device of the host, where lvmd would adopt the group.
+        command = f"systemctl stop lvmd.service && {command} && systemctl start lvmd.service"
+    node.shell(command)
 
 
 def host_state(node: Node) -> set[str]:

@@ -152,11 +152,8 @@ class Dependencies(unittest.TestCase):
                         "test -b /dev/vg_n/new && test -b /dev/mapper/vg_n-new || exit 1; done")
         self.assert_links()
 
-    def test_udevd_that_handles_no_events_for_a_while(self) -> None:
-        """[P-CREATE-11, P-REMOVE-23, P-HEALTH-7]: a removal does not wait. A new volume of the same
-        name waits until udev cannot remove its links any more. Health reports the reason, and no
-        process is replaced."""
-        worker = self.node.shell("pgrep -x lvmd-worker")
+    def begin_to_replace_a_volume(self) -> None:
+        """Removes the volume `new` while udevd handles no events, and begins to create it again."""
         self.node.must("CreateLV", name="new", device_class="thick", size_bytes=8 * MIB)
         self.stop_events()
         # udev has not handled the creation of this one when it is removed.
@@ -165,14 +162,26 @@ class Dependencies(unittest.TestCase):
         self.node.must("RemoveLV", name="new", device_class="thick")
         self.assert_no_links()
         self.node.begin("create", "CreateLV", name="new", device_class="thick", size_bytes=8 * MIB)
-        self.node.shell("for _ in $(seq 100); do lvmd health >/run/case/said; grep -q 'udev, removals "
-                        "before' /run/case/said && exit 0; sleep 0.2; done; cat /run/case/said; "
-                        "exit 1")
-        self.assertEqual(self.node.call("GetLVList", device_class="thick").code, "OK")
-        refused = self.node.call("CreateLV", name="other", device_class="thin", size_bytes=8 * MIB)
-        self.assertEqual(refused.code, "UNAVAILABLE", refused)
-        self.assertIn("udev, removals before", refused.message)
+
+    def test_udevd_that_handles_no_events_for_a_while(self) -> None:
+        """[P-CREATE-11, P-REMOVE-23]: a removal does not wait. A new volume of the same name waits
+        until udev cannot remove its links any more."""
+        self.begin_to_replace_a_volume()
+        self.node.shell("until dmsetup info vg_n-new; do sleep 0.2; done; sleep 2; "
+                        "test ! -e /run/case/create")
         self.start_events("create")
+        self.node.must("RemoveLV", name="new", device_class="thick")
+
+    def test_udevd_that_handles_no_events_for_longer_than_lvmd_waits(self) -> None:
+        """[P-CREATE-11, P-HEALTH-7]: health reports the reason, and no process is replaced."""
+        worker = self.node.shell("pgrep -x lvmd-worker")
+        self.begin_to_replace_a_volume()
+        self.node.shell("until lvmd health | grep 'udev, removals before'; do "
+                        "test ! -e /run/case/create || exit 1; sleep 0.2; done")
+        self.assertEqual(self.node.call("GetLVList", device_class="thick").code, "OK")
+        self.assertEqual(self.node.end("create").code, "OK")
+        self.node.shell("udevadm control --start-exec-queue; udevadm settle")
+        self.assert_links()
         self.node.must("RemoveLV", name="new", device_class="thick")
         self.create_and_remove("thin")
         self.assertEqual(self.node.shell("pgrep -x lvmd-worker"), worker)

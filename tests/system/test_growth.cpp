@@ -103,7 +103,7 @@ TEST_CASE("a read-only or unmounted file system does not grow [P-MOUNT-17]", "[s
 }
 
 TEST_CASE(
-    "a volume grows through its writable mount; a read-only volume and another file system do not "
+    "a volume grows through its writable mount, also with ext2; a read-only volume does not "
     "grow [P-MOUNT-16, P-MOUNT-17]",
     "[system]") {
   MountStage stage;
@@ -128,10 +128,8 @@ TEST_CASE(
   const std::string other = stage.volume();
   must("mkfs.ext2 -q " + device_of(other) + " && mkdir -p " + at(other) + " && mount " +
        device_of(other) + " " + at(other));
-  const auto unknown = stage.client().grow_file_system(growth_of(other));
-  CHECK(unknown.code == Code::kFailedPrecondition);
-  CHECK(unknown.reason == "OTHER_CONTENT");
-  CHECK(unknown.metadata.at("existing") == "ext2");
+  resize(stage, other);
+  CHECK(stage.client().grow_file_system(growth_of(other)).response.bytes_after() == kNew);
 }
 
 TEST_CASE("a growth that hangs delays only its volume, and goes on [P-MOUNT-14, P-MOUNT-16]",

@@ -1,6 +1,7 @@
 #include <cstdint>
 
 #include "lvmd/mounts/mounter/ext4.hpp"
+#include "lvmd/mounts/mounter/growing.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -55,4 +56,13 @@ TEST_CASE("a file system grows by whole blocks and never shrinks [P-MOUNT-16]", 
   CHECK(blocks_to_fill(size, std::uint64_t{10} * 4096) == 0);
   CHECK(blocks_to_fill(size, std::uint64_t{5} * 4096) == 0);
   CHECK(blocks_to_fill(size, 0) == 0);
+}
+
+TEST_CASE("another file system does not grow [P-MOUNT-17]", "[mounter]") {
+  const MountBelow mount{.point = {.target = "/a", .file_system = {}, .fs_type = "vfat"},
+                         .target = "/a"};
+  const auto grown = grow_mount({.name = "vg/a", .number = {}}, mount, {});
+  REQUIRE_FALSE(grown);
+  CHECK(grown.error().code == Code::kFailedPrecondition);
+  CHECK(grown.error().reason == "OTHER_CONTENT");
 }
