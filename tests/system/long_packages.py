@@ -74,7 +74,7 @@ def skip_initramfs(vm: Machine) -> None:
 def test_the_commands_of_the_readme_give_a_volume_a_backup_and_a_restore(vm: Machine) -> None:
     """[P-CFG-51]. Afterwards, a removal and a purge leave the volumes and the backup."""
     assert shell(vm, _INSTALL + _USE).endswith("hello")
-    assert "59-lvmd.rules" in shell(vm, "lsinitramfs /initrd.img")
+    assert "59-lvmd.rules" in shell(vm, "lsinitramfs /boot/initrd.img-*")
     skip_initramfs(vm)
     for command in ("remove", "purge"):
         shell(vm, f"apt {command} lvmd")
