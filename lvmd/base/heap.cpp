@@ -21,6 +21,12 @@ void limit_heap() {
 
 void keep_free_memory() { static_cast<void>(::mallopt(M_TRIM_THRESHOLD, kMostFreeBytes)); }
 
-void trim_heap() { static_cast<void>(::malloc_trim(0)); }
+void trim_heap() {
+  // A sanitizer replaces malloc(3), so that this call would initialize glibc's heap. That crashes
+  // when two threads do it at the same time.
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+  static_cast<void>(::malloc_trim(0));
+#endif
+}
 
 }  // namespace lvmd
