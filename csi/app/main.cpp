@@ -51,34 +51,30 @@ Result<KubeOptions> access_of(const Options& options) {
 Result<std::unique_ptr<http::Endpoint>> open_endpoint(const std::string& address,
                                                       http::Pages pages) {
   if (address.empty()) return nullptr;
-  auto listener = http::listen_at(address);
-  if (!listener) return std::unexpected(std::move(listener.error()));
-  return http::Endpoint::open(std::move(listener->fd), std::move(pages));
+  ASSIGN_OR_RETURN(auto listener, http::listen_at(address));
+  return http::Endpoint::open(std::move(listener.fd), std::move(pages));
 }
 
 Status run(const Options& options, const sigset_t& signals) {
-  const auto access = access_of(options);
-  if (!access) return std::unexpected(access.error());
+  ASSIGN_OR_RETURN(const auto access, access_of(options));
   const Driver& driver = options.controller.driver;
-  const auto store = kube::open_object_store(*access, driver);
-  if (!store) return std::unexpected(store.error());
+  ASSIGN_OR_RETURN(const auto store, kube::open_object_store(access, driver));
   Metrics metrics;
   CallEdge edge{[&metrics](std::string_view method, Code code, std::chrono::nanoseconds duration) {
     metrics.call_ended(method, code, duration);
   }};
-  IdentityService identity{edge, **store, driver, LVMD_VERSION};
-  ControllerService controller{edge, **store, options.controller};
-  const auto endpoint = open_endpoint(options.listen_address, make_pages(**store, metrics));
-  if (!endpoint) return std::unexpected(endpoint.error());
-  const auto server = serve_sidecars(options.csi_socket, {&identity, &controller});
-  if (!server) return std::unexpected(server.error());
+  IdentityService identity{edge, *store, driver, LVMD_VERSION};
+  ControllerService controller{edge, *store, options.controller};
+  const auto endpoint = open_endpoint(options.listen_address, make_pages(*store, metrics));
+  RETURN_IF_ERROR(endpoint);
+  ASSIGN_OR_RETURN(const auto server, serve_sidecars(options.csi_socket, {&identity, &controller}));
   log::notice(fmt::format("started, version {}, driver {}, socket {}", LVMD_VERSION, driver.name,
                           options.csi_socket));
   int signal = 0;
   sigwait(&signals, &signal);
   log::notice("stopping");
-  (*store)->stop();
-  (*server)->Shutdown(std::chrono::system_clock::now() + kLastCalls);
+  store->stop();
+  server->Shutdown(std::chrono::system_clock::now() + kLastCalls);
   return {};
 }
 

@@ -34,8 +34,7 @@ Status remove_old_socket(const std::string& path) {
 
 Result<std::unique_ptr<grpc::Server>> serve_sidecars(const std::string& socket,
                                                      const std::vector<grpc::Service*>& services) {
-  if (auto removed = remove_old_socket(socket); !removed)
-    return std::unexpected(std::move(removed.error()));
+  RETURN_IF_ERROR(remove_old_socket(socket));
   grpc::ServerBuilder builder;
   int port = 0;
   builder.AddListeningPort("unix:" + socket, grpc::InsecureServerCredentials(), &port);

@@ -41,14 +41,14 @@ Status check_mount(const api::VolumeCapability::MountVolume& mount, const Driver
   const std::vector<std::string> flags{mount.mount_flags().begin(), mount.mount_flags().end()};
   const auto options = model::parse_csi_options(
       flags, type.empty() ? model::kDefaultFileSystem : type, driver.extra_mount_options);
-  if (!options) return std::unexpected(options.error());
+  RETURN_IF_ERROR(options);
   return {};
 }
 
 }  // namespace
 
 Status check_capability(const api::VolumeCapability& capability, const Driver& driver) {
-  if (auto checked = check_mode(capability); !checked) return checked;
+  RETURN_IF_ERROR(check_mode(capability));
   if (capability.has_block()) return {};
   if (capability.has_mount()) return check_mount(capability.mount(), driver);
   return fail(Code::kInvalidArgument, "volume_capability has neither block nor mount: set one");
@@ -59,7 +59,7 @@ Status check_capabilities(const Capabilities& capabilities, const Driver& driver
     return fail(Code::kInvalidArgument, "volume_capabilities is empty: at least one is required");
   const api::VolumeCapability* typed = nullptr;
   for (const api::VolumeCapability& capability : capabilities) {
-    if (auto checked = check_capability(capability, driver); !checked) return checked;
+    RETURN_IF_ERROR(check_capability(capability, driver));
     if (capability.has_block() != capabilities[0].has_block())
       return fail(Code::kInvalidArgument,
                   "volume_capabilities has both block and mount: a volume is used as one of them");

@@ -40,12 +40,10 @@ Result<LogicalVolume> request_size(ObjectStore& store, LogicalVolume object, Byt
   for (;;) {
     auto requested = store.set_size(object, size, time_of_request());
     if (requested || requested.error().code != Code::kAborted) return requested;
-    if (auto may = waiter.check("its size could not be changed"); !may)
-      return std::unexpected(std::move(may.error()));
-    auto again = store.read(object.key.name);
-    if (!again) return again;
-    if (again->uid != object.uid) return not_found("volume_id", object.uid, "volume");
-    object = std::move(*again);
+    RETURN_IF_ERROR(waiter.check("its size could not be changed"));
+    ASSIGN_OR_RETURN(auto again, store.read(object.key.name));
+    if (again.uid != object.uid) return not_found("volume_id", object.uid, "volume");
+    object = std::move(again);
   }
 }
 
@@ -62,9 +60,8 @@ Result<LogicalVolume> holder_of(ObjectStore& store, const std::vector<LogicalVol
   if (candidates.size() == 1) return candidates.front();
   std::vector<LogicalVolume> confirmed;
   for (const LogicalVolume& object : candidates) {
-    const auto recorded = store.recorded_handle(object);
-    if (!recorded) return std::unexpected(recorded.error());
-    if (*recorded == handle) confirmed.push_back(object);
+    ASSIGN_OR_RETURN(const auto recorded, store.recorded_handle(object));
+    if (recorded == handle) confirmed.push_back(object);
   }
   if (confirmed.size() == 1) return confirmed.front();
   return fail(Code::kFailedPrecondition,
@@ -81,12 +78,11 @@ Result<LogicalVolume> find_object(ObjectStore& store, const std::string& handle,
     return fail(Code::kInvalidArgument, "{} is empty", field).about(field, handle);
   std::vector<LogicalVolume> found = store.seen().with_handle(handle);
   if (found.empty()) {
-    auto all = store.list();
-    if (!all) return std::unexpected(std::move(all.error()));
-    std::erase_if(*all, [&](const auto& object) {
+    ASSIGN_OR_RETURN(auto all, store.list());
+    std::erase_if(all, [&](const auto& object) {
       return object.uid != handle && object.status.volume_id != handle;
     });
-    found = std::move(*all);
+    found = std::move(all);
   }
   if (found.empty()) return not_found(field, handle, "volume or snapshot");
   return holder_of(store, found, handle, field);
@@ -118,11 +114,10 @@ Result<LogicalVolume> grow(ObjectStore& store, LogicalVolume object, Bytes size,
       if (!*verdict) return std::unexpected(std::move(verdict->error()));
       return current;
     }
-    auto report = waiter.next(current);
-    if (!report) return std::unexpected(std::move(report.error()));
-    if (!*report || (*report)->uid != current.uid)
+    ASSIGN_OR_RETURN(auto report, waiter.next(current));
+    if (!report || report->uid != current.uid)
       return not_found("volume_id", current.status.volume_id, "volume");
-    current = std::move(**report);
+    current = std::move(*report);
     // The earlier failure is cleared. The next one is of this request, even if it is the same.
     if (current.status.code == 0) before = current;
   }
@@ -142,9 +137,7 @@ Status remove(ObjectStore& store, const LogicalVolume& object, const CallLimit& 
   Report current = before;
   while (current && current->uid == object.uid) {
     if (auto verdict = removal_of(*current, *before); verdict && !*verdict) return *verdict;
-    auto report = waiter.next(*current);
-    if (!report) return std::unexpected(std::move(report.error()));
-    current = std::move(*report);
+    ASSIGN_OR_RETURN(current, waiter.next(*current));
   }
   return {};
 }

@@ -61,7 +61,7 @@ grpc::Status ControllerService::ControllerPublishVolume(
     api::ControllerPublishVolumeResponse* /*response*/) {
   return run(*context, about("ControllerPublishVolume", request->volume_id()),
              [&](const CallLimit&) -> Status {
-               if (auto may = check_attach(options_); !may) return may;
+               RETURN_IF_ERROR(check_attach(options_));
                return handle(*request, store_, options_.driver);
              });
 }
@@ -71,7 +71,7 @@ grpc::Status ControllerService::ControllerUnpublishVolume(
     api::ControllerUnpublishVolumeResponse* /*response*/) {
   return run(*context, about("ControllerUnpublishVolume", request->volume_id()),
              [&](const CallLimit&) -> Status {
-               if (auto may = check_attach(options_); !may) return may;
+               RETURN_IF_ERROR(check_attach(options_));
                return handle(*request);
              });
 }

@@ -35,11 +35,9 @@ class Creation {
   Result<LogicalVolume> run() {
     object_ = store_.seen().get(plan_.name);
     for (;;) {
-      if (auto may = waiter_.check("it is not created yet"); !may)
-        return std::unexpected(std::move(may.error()));
-      auto done = object_ ? continue_existing() : begin();
-      if (!done) return std::unexpected(std::move(done.error()));
-      if (*done) return std::move(*object_);
+      RETURN_IF_ERROR(waiter_.check("it is not created yet"));
+      ASSIGN_OR_RETURN(auto done, object_ ? continue_existing() : begin());
+      if (done) return std::move(*object_);
     }
   }
 
@@ -52,13 +50,13 @@ class Creation {
     if (!wanted) {
       // The object may exist although the watch has not reported it. Then its volume, and not
       // somebody else's, takes the space [C-CREATE-2].
-      if (auto found = look(); !found) return std::unexpected(std::move(found.error()));
+      RETURN_IF_ERROR(look());
       if (!object_) return std::unexpected(std::move(wanted.error()));
       return false;
     }
     auto created = store_.create(*wanted);
     if (!created && created.error().code == Code::kAlreadyExists) return look();
-    if (!created) return std::unexpected(std::move(created.error()));
+    RETURN_IF_ERROR(created);
     own_uid_ = created->uid;
     object_ = std::move(*created);
     return false;
@@ -67,8 +65,7 @@ class Creation {
   Step continue_existing() {
     if (object_->removal_wanted) return wait();
     const bool is_own = object_->uid == own_uid_;
-    if (auto same = is_own ? Status{} : plan_.check_same(*object_); !same)
-      return std::unexpected(std::move(same.error()));
+    RETURN_IF_ERROR(is_own ? Status{} : plan_.check_same(*object_));
     // The object stays: if it was restored from a backup of the cluster, its volume has data.
     if (const std::string& reported = object_->status.volume_id;
         !reported.empty() && reported != object_->uid)
@@ -92,9 +89,7 @@ class Creation {
   }
 
   Step wait() {
-    auto report = waiter_.next(*object_);
-    if (!report) return std::unexpected(std::move(report.error()));
-    object_ = std::move(*report);
+    ASSIGN_OR_RETURN(object_, waiter_.next(*object_));
     return false;
   }
 
@@ -145,8 +140,7 @@ Result<NewObject> plan_volume(const ObjectStore& store, const VolumeRequest& req
     return fail(Code::kNotFound, "the source, LogicalVolume {}, is being deleted",
                 request.source->key.name)
         .because(reason::kSourceNotFound);
-  const auto size = size_for(request);
-  if (!size) return std::unexpected(size.error());
+  ASSIGN_OR_RETURN(const auto size, size_for(request));
   if (!is_free_to_place(request)) {
     const std::string& node = request.source->spec.node_name;
     if (!permits(request.permitted, node))
@@ -154,12 +148,11 @@ Result<NewObject> plan_volume(const ObjectStore& store, const VolumeRequest& req
                   "the source is on node {}, which accessibility_requirements does not permit: a "
                   "clone is on the node of its source",
                   node);
-    return desired_volume(request, node, *size);
+    return desired_volume(request, node, size);
   }
-  const auto node =
-      choose_node(request.permitted, store.nodes(), request.parameters.device_class, *size);
-  if (!node) return std::unexpected(node.error());
-  return desired_volume(request, *node, *size);
+  ASSIGN_OR_RETURN(const auto node, choose_node(request.permitted, store.nodes(),
+                                                request.parameters.device_class, size));
+  return desired_volume(request, node, size);
 }
 
 }  // namespace

@@ -56,16 +56,14 @@ std::string take(OwnParameters& parameters, std::string_view key) {
 }  // namespace
 
 Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters) {
-  auto found = read(parameters, kVolumeKeys);
-  if (!found) return std::unexpected(std::move(found.error()));
-  return VolumeParameters{.device_class = take(*found, kDeviceClass),
-                          .lvcreate_option_class = take(*found, kOptionClass)};
+  ASSIGN_OR_RETURN(auto found, read(parameters, kVolumeKeys));
+  return VolumeParameters{.device_class = take(found, kDeviceClass),
+                          .lvcreate_option_class = take(found, kOptionClass)};
 }
 
 Result<bool> wants_online_snapshot(const ParameterMap& parameters) {
-  auto found = read(parameters, kSnapshotKeys);
-  if (!found) return std::unexpected(std::move(found.error()));
-  return take(*found, kMode) == kOnline;
+  ASSIGN_OR_RETURN(auto found, read(parameters, kSnapshotKeys));
+  return take(found, kMode) == kOnline;
 }
 
 }  // namespace lvmd::controller

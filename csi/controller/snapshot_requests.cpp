@@ -37,19 +37,15 @@ std::vector<LogicalVolume> snapshots_of(const api::ListSnapshotsRequest& request
 
 Status handle(const api::CreateSnapshotRequest& request, api::CreateSnapshotResponse& response,
               ObjectStore& store, const Driver& driver, const CallLimit& limit) {
-  auto name = object_name(request.name(), "name");
-  if (!name) return std::unexpected(std::move(name.error()));
-  const auto is_online = wants_online_snapshot(request.parameters());
-  if (!is_online) return std::unexpected(is_online.error());
-  auto source = find_volume(store, request.source_volume_id(), "source_volume_id");
-  if (!source) return std::unexpected(std::move(source.error()));
-  const SnapshotRequest checked{.key = {.group = driver.group(), .name = std::move(*name)},
-                                .source = std::move(*source),
-                                .is_online = *is_online};
-  const auto snapshot = create_snapshot(store, checked, limit);
-  if (!snapshot) return std::unexpected(snapshot.error());
-  if (auto stored = backup_of(*snapshot); !stored) return stored;
-  *response.mutable_snapshot() = to_snapshot(*snapshot, request.source_volume_id());
+  ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
+  ASSIGN_OR_RETURN(const auto is_online, wants_online_snapshot(request.parameters()));
+  ASSIGN_OR_RETURN(auto source, find_volume(store, request.source_volume_id(), "source_volume_id"));
+  const SnapshotRequest checked{.key = {.group = driver.group(), .name = std::move(name)},
+                                .source = std::move(source),
+                                .is_online = is_online};
+  ASSIGN_OR_RETURN(const auto snapshot, create_snapshot(store, checked, limit));
+  RETURN_IF_ERROR(backup_of(snapshot));
+  *response.mutable_snapshot() = to_snapshot(snapshot, request.source_volume_id());
   return {};
 }
 
@@ -63,20 +59,18 @@ Status handle(const api::DeleteSnapshotRequest& request, ObjectStore& store,
 
 Status handle(const api::ListSnapshotsRequest& request, api::ListSnapshotsResponse& response,
               const ObjectStore& store) {
-  auto page =
-      page_of(snapshots_of(request, store), request.max_entries(), request.starting_token());
-  if (!page) return std::unexpected(std::move(page.error()));
-  for (const LogicalVolume& object : page->objects)
+  ASSIGN_OR_RETURN(auto page, page_of(snapshots_of(request, store), request.max_entries(),
+                                      request.starting_token()));
+  for (const LogicalVolume& object : page.objects)
     *response.add_entries()->mutable_snapshot() = to_snapshot(object, source_of(object, store));
-  response.set_next_token(std::move(page->next_token));
+  response.set_next_token(std::move(page.next_token));
   return {};
 }
 
 Status handle(const api::GetSnapshotRequest& request, api::GetSnapshotResponse& response,
               ObjectStore& store) {
-  const auto object = find_snapshot(store, request.snapshot_id());
-  if (!object) return std::unexpected(object.error());
-  *response.mutable_snapshot() = to_snapshot(*object, source_of(*object, store));
+  ASSIGN_OR_RETURN(const auto object, find_snapshot(store, request.snapshot_id()));
+  *response.mutable_snapshot() = to_snapshot(object, source_of(object, store));
   return {};
 }
 

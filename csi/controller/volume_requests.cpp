@@ -27,30 +27,24 @@ Result<LogicalVolume> find_source(const api::VolumeContentSource& source, Object
 
 Result<VolumeRequest> check(const api::CreateVolumeRequest& request, ObjectStore& store,
                             const Driver& driver) {
-  auto name = object_name(request.name(), "name");
-  if (!name) return std::unexpected(std::move(name.error()));
-  if (auto checked = check_capabilities(request.volume_capabilities(), driver); !checked)
-    return std::unexpected(std::move(checked.error()));
+  ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
+  RETURN_IF_ERROR(check_capabilities(request.volume_capabilities(), driver));
   if (!request.mutable_parameters().empty())
     return fail(Code::kInvalidArgument,
                 "mutable_parameters are not supported: use no VolumeAttributesClass");
-  auto range = parse_range(request.capacity_range());
-  if (!range) return std::unexpected(std::move(range.error()));
-  auto parameters = parse_volume_parameters(request.parameters());
-  if (!parameters) return std::unexpected(std::move(parameters.error()));
-  auto permitted = permitted_nodes(request.accessibility_requirements(), driver.topology_key());
-  if (!permitted) return std::unexpected(std::move(permitted.error()));
-  VolumeRequest checked{.key = {.group = driver.group(), .name = std::move(*name)},
-                        .range = *range,
-                        .parameters = std::move(*parameters),
-                        .permitted = std::move(*permitted),
+  ASSIGN_OR_RETURN(auto range, parse_range(request.capacity_range()));
+  ASSIGN_OR_RETURN(auto parameters, parse_volume_parameters(request.parameters()));
+  ASSIGN_OR_RETURN(auto permitted,
+                   permitted_nodes(request.accessibility_requirements(), driver.topology_key()));
+  VolumeRequest checked{.key = {.group = driver.group(), .name = std::move(name)},
+                        .range = range,
+                        .parameters = std::move(parameters),
+                        .permitted = std::move(permitted),
                         .minimum_size = minimum_size(request.volume_capabilities())};
   if (request.has_volume_content_source()) {
-    auto source = find_source(request.volume_content_source(), store);
-    if (!source) return std::unexpected(std::move(source.error()));
-    checked.source = std::move(*source);
+    ASSIGN_OR_RETURN(checked.source, find_source(request.volume_content_source(), store));
   }
-  if (auto may = check_source(checked); !may) return std::unexpected(std::move(may.error()));
+  RETURN_IF_ERROR(check_source(checked));
   return checked;
 }
 
@@ -71,11 +65,9 @@ void fill(VolumeStatus& status, const LogicalVolume& object, bool attach_require
 
 Status handle(const api::CreateVolumeRequest& request, api::CreateVolumeResponse& response,
               ObjectStore& store, const Driver& driver, const CallLimit& limit) {
-  const auto checked = check(request, store, driver);
-  if (!checked) return std::unexpected(checked.error());
-  const auto object = create_volume(store, *checked, limit);
-  if (!object) return std::unexpected(object.error());
-  *response.mutable_volume() = to_volume(*object, driver);
+  ASSIGN_OR_RETURN(const auto checked, check(request, store, driver));
+  ASSIGN_OR_RETURN(const auto object, create_volume(store, checked, limit));
+  *response.mutable_volume() = to_volume(object, driver);
   if (request.has_volume_content_source())
     *response.mutable_volume()->mutable_content_source() = request.volume_content_source();
   return {};
@@ -93,21 +85,17 @@ Status handle(const api::ControllerExpandVolumeRequest& request,
               const CallLimit& limit) {
   if (!request.has_capacity_range())
     return fail(Code::kInvalidArgument, "capacity_range is missing: set the size to grow to");
-  const auto range = parse_range(request.capacity_range());
-  if (!range) return std::unexpected(range.error());
-  const auto object = find_volume(store, request.volume_id());
-  if (!object) return std::unexpected(object.error());
-  if (range->limit != 0 && size_of(*object).value > range->limit)
+  ASSIGN_OR_RETURN(const auto range, parse_range(request.capacity_range()));
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  if (range.limit != 0 && size_of(object).value > range.limit)
     return fail(Code::kOutOfRange,
                 "the volume has {} bytes, more than capacity_range.limit_bytes {}, and volumes "
                 "never shrink",
-                size_of(*object).value, range->limit)
+                size_of(object).value, range.limit)
         .because(reason::kInvalidSize);
-  const auto size = wanted_size(*range, std::nullopt);
-  if (!size) return std::unexpected(size.error());
-  const auto grown = grow(store, *object, *size, limit);
-  if (!grown) return std::unexpected(grown.error());
-  response.set_capacity_bytes(size_of(*grown).value);
+  ASSIGN_OR_RETURN(const auto size, wanted_size(range, std::nullopt));
+  ASSIGN_OR_RETURN(const auto grown, grow(store, object, size, limit));
+  response.set_capacity_bytes(size_of(grown).value);
   response.set_node_expansion_required(!request.volume_capability().has_block());
   return {};
 }
@@ -118,7 +106,7 @@ Status handle(const api::ValidateVolumeCapabilitiesRequest& request,
   if (request.volume_capabilities().empty())
     return fail(Code::kInvalidArgument, "volume_capabilities is empty: at least one is required");
   const auto object = find_volume(store, request.volume_id());
-  if (!object) return std::unexpected(object.error());
+  RETURN_IF_ERROR(object);
   if (const Status checked = check_capabilities(request.volume_capabilities(), driver); !checked) {
     response.set_message(checked.error().message);
     return {};
@@ -132,8 +120,7 @@ Status handle(const api::ValidateVolumeCapabilitiesRequest& request,
 
 Status handle(const api::GetCapacityRequest& request, api::GetCapacityResponse& response,
               const ObjectStore& store, const Driver& driver) {
-  const auto parameters = parse_volume_parameters(request.parameters());
-  if (!parameters) return std::unexpected(parameters.error());
+  ASSIGN_OR_RETURN(const auto parameters, parse_volume_parameters(request.parameters()));
   std::optional<std::string> node;
   if (request.has_accessible_topology()) {
     const auto& segments = request.accessible_topology().segments();
@@ -141,7 +128,7 @@ Status handle(const api::GetCapacityRequest& request, api::GetCapacityResponse& 
     // No node has the empty name.
     node = segment == segments.end() ? std::string{} : segment->second;
   }
-  FreeCapacity free = free_capacity(node, store.nodes(), parameters->device_class);
+  FreeCapacity free = free_capacity(node, store.nodes(), parameters.device_class);
   const auto& capabilities = request.volume_capabilities();
   if (!capabilities.empty() && !check_capabilities(capabilities, driver)) free = {};
   response.set_available_capacity(free.total);
@@ -151,24 +138,23 @@ Status handle(const api::GetCapacityRequest& request, api::GetCapacityResponse& 
 
 Status handle(const api::ListVolumesRequest& request, api::ListVolumesResponse& response,
               const ObjectStore& store, const Driver& driver, bool attach_required) {
-  auto page = page_of(volumes_of(store), request.max_entries(), request.starting_token());
-  if (!page) return std::unexpected(std::move(page.error()));
-  for (const LogicalVolume& object : page->objects) {
+  ASSIGN_OR_RETURN(auto page,
+                   page_of(volumes_of(store), request.max_entries(), request.starting_token()));
+  for (const LogicalVolume& object : page.objects) {
     auto& entry = *response.add_entries();
     *entry.mutable_volume() = to_volume(object, driver);
     fill(*entry.mutable_status(), object, attach_required);
   }
-  response.set_next_token(std::move(page->next_token));
+  response.set_next_token(std::move(page.next_token));
   return {};
 }
 
 Status handle(const api::ControllerGetVolumeRequest& request,
               api::ControllerGetVolumeResponse& response, ObjectStore& store, const Driver& driver,
               bool attach_required) {
-  const auto object = find_volume(store, request.volume_id());
-  if (!object) return std::unexpected(object.error());
-  *response.mutable_volume() = to_volume(*object, driver);
-  fill(*response.mutable_status(), *object, attach_required);
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  *response.mutable_volume() = to_volume(object, driver);
+  fill(*response.mutable_status(), object, attach_required);
   return {};
 }
 
@@ -177,18 +163,17 @@ Status handle(const api::ControllerListVolumeHealthRequest& request,
   std::vector<LogicalVolume> abnormal = volumes_of(store);
   std::erase_if(abnormal,
                 [](const LogicalVolume& object) { return !condition_of(object).abnormal(); });
-  auto page = page_of(std::move(abnormal), request.max_entries(), request.starting_token());
-  if (!page) return std::unexpected(std::move(page.error()));
-  for (const LogicalVolume& object : page->objects) *response.add_entries() = health_of(object);
-  response.set_next_token(std::move(page->next_token));
+  ASSIGN_OR_RETURN(auto page,
+                   page_of(std::move(abnormal), request.max_entries(), request.starting_token()));
+  for (const LogicalVolume& object : page.objects) *response.add_entries() = health_of(object);
+  response.set_next_token(std::move(page.next_token));
   return {};
 }
 
 Status handle(const api::ControllerGetVolumeHealthRequest& request,
               api::ControllerGetVolumeHealthResponse& response, ObjectStore& store) {
-  const auto object = find_volume(store, request.volume_id());
-  if (!object) return std::unexpected(object.error());
-  *response.mutable_volume_health() = health_of(*object);
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  *response.mutable_volume_health() = health_of(object);
   return {};
 }
 
@@ -198,18 +183,16 @@ Status handle(const api::ControllerPublishVolumeRequest& request, ObjectStore& s
     return fail(Code::kInvalidArgument, "node_id is empty").about("node_id", request.node_id());
   if (!request.has_volume_capability())
     return fail(Code::kInvalidArgument, "volume_capability is missing");
-  if (auto checked = check_capability(request.volume_capability(), driver); !checked)
-    return checked;
-  const auto object = find_volume(store, request.volume_id());
-  if (!object) return std::unexpected(object.error());
+  RETURN_IF_ERROR(check_capability(request.volume_capability(), driver));
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
   const std::vector<StorageNode> nodes = store.nodes();
   if (std::ranges::count(nodes, request.node_id(), &StorageNode::name) == 0)
     return fail(Code::kNotFound, "there is no node \"{}\" with this driver", request.node_id())
         .about("node_id", request.node_id());
-  if (object->spec.node_name != request.node_id())
+  if (object.spec.node_name != request.node_id())
     return fail(Code::kFailedPrecondition,
                 "volume {} is on node {} and cannot be attached to node {}", request.volume_id(),
-                object->spec.node_name, request.node_id())
+                object.spec.node_name, request.node_id())
         .about("node_id", request.node_id());
   return {};
 }

@@ -32,7 +32,7 @@ Result<Report> Waiter::next(const LogicalVolume& current) {
       next_read_ = Clock::now() + kSilence;
       return std::move(*report);
     }
-    if (auto may = check(waits_for(current)); !may) return std::unexpected(std::move(may.error()));
+    RETURN_IF_ERROR(check(waits_for(current)));
     if (Clock::now() < next_read_) continue;
     next_read_ = Clock::now() + kSilence;
     if (auto report = read(current)) return std::move(*report);

@@ -22,16 +22,14 @@ std::string VolumesHandler::name() const { return std::string{to_string(group_)}
 std::string VolumesHandler::path() const { return reconciler::kube::volumes_path(group_); }
 
 Status VolumesHandler::add_listed(const json& object) {
-  auto volume = reconciler::kube::object_from_json(group_, object);
-  if (!volume) return std::unexpected(std::move(volume.error()));
-  listed_.push_back(std::move(*volume));
+  ASSIGN_OR_RETURN(auto volume, reconciler::kube::object_from_json(group_, object));
+  listed_.push_back(std::move(volume));
   return {};
 }
 
 Status VolumesHandler::put(const json& object) {
-  const auto volume = reconciler::kube::object_from_json(group_, object);
-  if (!volume) return std::unexpected(volume.error());
-  feed_.put(*volume);
+  ASSIGN_OR_RETURN(const auto volume, reconciler::kube::object_from_json(group_, object));
+  feed_.put(volume);
   return {};
 }
 

@@ -83,26 +83,25 @@ class KubeObjectStore final : public ObjectStore {
                                        : "/api/v1/persistentvolumes/";
     const auto body = send({.path = collection + reconciler::kube::percent_encode(name)});
     if (!body && body.error().code == Code::kNotFound) return std::string{};
-    if (!body) return std::unexpected(body.error());
-    const auto record = reconciler::kube::parse_response(*body);
-    if (!record) return std::unexpected(record.error());
-    return of_snapshot ? string_member(member(*record, "status"), "snapshotHandle")
-                       : string_member(member(member(*record, "spec"), "csi"), "volumeHandle");
+    RETURN_IF_ERROR(body);
+    ASSIGN_OR_RETURN(const auto record, reconciler::kube::parse_response(*body));
+    return of_snapshot ? string_member(member(record, "status"), "snapshotHandle")
+                       : string_member(member(member(record, "spec"), "csi"), "volumeHandle");
   }
 
   Result<LogicalVolume> create(const NewObject& object) override {
-    const auto response = requests_.send({.method = "POST",
-                                          .path = reconciler::kube::volumes_path(driver_.group()),
-                                          .body = new_object_body(object)});
-    if (!response) return std::unexpected(response.error());
-    if (auto error = reconciler::kube::error_of(response->status, response->body)) {
-      if (error->code == Code::kAborted && is_already_exists(response->body))
+    ASSIGN_OR_RETURN(const auto response,
+                     requests_.send({.method = "POST",
+                                     .path = reconciler::kube::volumes_path(driver_.group()),
+                                     .body = new_object_body(object)}));
+    if (auto error = reconciler::kube::error_of(response.status, response.body)) {
+      if (error->code == Code::kAborted && is_already_exists(response.body))
         error->code = Code::kAlreadyExists;
       // Without the object's own name, 404 is about the kind.
       if (error->code == Code::kNotFound) error->code = Code::kUnavailable;
       return std::unexpected(to_store_error(std::move(*error)));
     }
-    return reconciler::kube::parse_object(driver_.group(), response->body);
+    return reconciler::kube::parse_object(driver_.group(), response.body);
   }
 
   Result<LogicalVolume> set_size(const LogicalVolume& object, Bytes size,
@@ -114,11 +113,10 @@ class KubeObjectStore final : public ObjectStore {
   }
 
   Result<Report> remove(const LogicalVolume& object, Removal removal) override {
-    const auto body = send({.method = "DELETE",
-                            .path = path_of(object.key.name),
-                            .body = removal_body(object, removal)});
-    if (!body) return std::unexpected(body.error());
-    return parse_removal(driver_.group(), *body);
+    ASSIGN_OR_RETURN(const auto body, send({.method = "DELETE",
+                                            .path = path_of(object.key.name),
+                                            .body = removal_body(object, removal)}));
+    return parse_removal(driver_.group(), body);
   }
 
   void stop() override {
@@ -144,9 +142,8 @@ class KubeObjectStore final : public ObjectStore {
   }
 
   Result<LogicalVolume> send_for_object(const HttpRequest& request) {
-    const auto body = send(request);
-    if (!body) return std::unexpected(body.error());
-    return reconciler::kube::parse_object(driver_.group(), *body);
+    ASSIGN_OR_RETURN(const auto body, send(request));
+    return reconciler::kube::parse_object(driver_.group(), body);
   }
 
   // OutOfRange when the list has expired.
@@ -160,15 +157,13 @@ class KubeObjectStore final : public ObjectStore {
       // Without the kind, nothing is known about the objects.
       if (!body && body.error().code == Code::kNotFound)
         return fail(Code::kUnavailable, "{}", body.error().message);
-      if (!body) return std::unexpected(body.error());
-      auto page = reconciler::kube::parse_list(*body);
-      if (!page) return std::unexpected(std::move(page.error()));
-      for (const nlohmann::json& item : page->items) {
-        auto object = reconciler::kube::object_from_json(driver_.group(), item);
-        if (!object) return std::unexpected(std::move(object.error()));
-        all.push_back(std::move(*object));
+      RETURN_IF_ERROR(body);
+      ASSIGN_OR_RETURN(auto page, reconciler::kube::parse_list(*body));
+      for (const nlohmann::json& item : page.items) {
+        ASSIGN_OR_RETURN(auto object, reconciler::kube::object_from_json(driver_.group(), item));
+        all.push_back(std::move(object));
       }
-      continuation = std::move(page->continuation);
+      continuation = std::move(page.continuation);
     } while (!continuation.empty());
     return all;
   }
@@ -188,9 +183,8 @@ class KubeObjectStore final : public ObjectStore {
 
 Result<std::unique_ptr<ObjectStore>> open_object_store(const KubeOptions& options,
                                                        const Driver& driver) {
-  auto stop = StopSignal::open();
-  if (!stop) return std::unexpected(std::move(stop.error()));
-  return std::make_unique<KubeObjectStore>(options, driver, std::move(*stop));
+  ASSIGN_OR_RETURN(auto stop, StopSignal::open());
+  return std::make_unique<KubeObjectStore>(options, driver, std::move(stop));
 }
 
 }  // namespace lvmd::controller::kube

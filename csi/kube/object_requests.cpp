@@ -47,13 +47,11 @@ std::string removal_body(const LogicalVolume& object, Removal removal) {
 }
 
 Result<Report> parse_removal(reconciler::Group group, std::string_view text) {
-  const auto response = reconciler::kube::parse_response(text);
-  if (!response) return std::unexpected(response.error());
-  if (string_member(*response, "kind") == "Status") return Report{};
-  auto object = reconciler::kube::object_from_json(group, *response);
-  if (!object) return std::unexpected(std::move(object.error()));
-  if (object->finalizers.empty()) return Report{};
-  return Report{std::move(*object)};
+  ASSIGN_OR_RETURN(const auto response, reconciler::kube::parse_response(text));
+  if (string_member(response, "kind") == "Status") return Report{};
+  ASSIGN_OR_RETURN(auto object, reconciler::kube::object_from_json(group, response));
+  if (object.finalizers.empty()) return Report{};
+  return Report{std::move(object)};
 }
 
 bool is_already_exists(std::string_view text) {

@@ -44,12 +44,11 @@ Result<UniqueFd> open_stream(int requested, bool is_input, UniqueFd& ours) {
     return null;
   }
   if (requested != ProcessSpec::kPipe) return UniqueFd{};
-  auto pipe = make_pipe();
-  if (!pipe) return std::unexpected(pipe.error());
-  ours = std::move(is_input ? pipe->write_end : pipe->read_end);
+  ASSIGN_OR_RETURN(auto pipe, make_pipe());
+  ours = std::move(is_input ? pipe.write_end : pipe.read_end);
   if (::fcntl(ours.get(), F_SETFL, O_NONBLOCK) != 0)
     return fail_errno(errno, "make a pipe non-blocking");
-  return std::move(is_input ? pipe->read_end : pipe->write_end);
+  return std::move(is_input ? pipe.read_end : pipe.write_end);
 }
 
 std::vector<char*> pointers(const std::vector<std::string>& strings) {
@@ -217,9 +216,8 @@ Result<std::optional<ExitStatus>> Process::reap(int options) {
 }
 
 Result<ExitStatus> Process::wait() {
-  const auto status = reap(0);
-  if (!status) return std::unexpected(status.error());
-  return **status;
+  ASSIGN_OR_RETURN(const auto status, reap(0));
+  return *status;
 }
 
 Result<std::optional<ExitStatus>> Process::try_wait() { return reap(WNOHANG); }

@@ -45,3 +45,27 @@ template <typename... Args>
 }
 
 }  // namespace lvmd
+
+// NOLINTBEGIN(cppcoreguidelines-macro-usage,bugprone-macro-parentheses): only a macro can return.
+
+// Evaluates a std::expected. If it holds an error, returns that error from the calling function.
+#define RETURN_IF_ERROR(...) LVMD_RETURN_IF_ERROR(LVMD_CONCAT(result_, __COUNTER__), __VA_ARGS__)
+
+// The same, and otherwise moves the value to `target`, which may be a declaration:
+//   ASSIGN_OR_RETURN(const auto text, read_file(path));
+// Expands to several statements, so the body of an `if` needs braces.
+#define ASSIGN_OR_RETURN(target, ...) \
+  LVMD_ASSIGN_OR_RETURN(LVMD_CONCAT(result_, __COUNTER__), target, __VA_ARGS__)
+
+#define LVMD_RETURN_IF_ERROR(result, ...)                                                    \
+  do {                                                                                       \
+    if (const auto& result = (__VA_ARGS__); !result) return std::unexpected(result.error()); \
+  } while (false)
+#define LVMD_ASSIGN_OR_RETURN(result, target, ...)                \
+  auto result = (__VA_ARGS__);                                    \
+  if (!result) return std::unexpected(std::move(result).error()); \
+  target = *std::move(result)
+#define LVMD_CONCAT(a, b) LVMD_CONCAT_EXPANDED(a, b)
+#define LVMD_CONCAT_EXPANDED(a, b) a##b
+
+// NOLINTEND(cppcoreguidelines-macro-usage,bugprone-macro-parentheses)

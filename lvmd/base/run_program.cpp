@@ -59,12 +59,8 @@ Result<std::optional<Output>> drain_until_end(Process& process, Clock::time_poin
         ::poll(fds.data(), fds.size(), static_cast<int>(std::min<long>(left.count(), 60'000)));
     if (ready < 0 && errno != EINTR) return fail_errno(errno, "poll a program's output");
     if (ready <= 0) continue;
-    if (fds[0].revents != 0)
-      if (auto read = drain(process.output, output.out); !read)
-        return std::unexpected(read.error());
-    if (fds[1].revents != 0)
-      if (auto read = drain(process.errors, output.err); !read)
-        return std::unexpected(read.error());
+    if (fds[0].revents != 0) RETURN_IF_ERROR(drain(process.output, output.out));
+    if (fds[1].revents != 0) RETURN_IF_ERROR(drain(process.errors, output.err));
     if (fds[2].revents != 0) running = false;
   }
   return output;
@@ -82,20 +78,17 @@ Result<ProgramOutput> run_program(const std::string& program,
   spec.arguments.insert(spec.arguments.end(), arguments.begin(), arguments.end());
   // getenv(3) returns the first variable of a name.
   spec.environment->insert(spec.environment->begin(), environment.begin(), environment.end());
-  auto process = Process::start(spec);
-  if (!process) return std::unexpected(process.error());
-  auto output = drain_until_end(*process, deadline);
-  if (!output) return std::unexpected(output.error());
-  if (!*output)
+  ASSIGN_OR_RETURN(auto process, Process::start(spec));
+  ASSIGN_OR_RETURN(auto output, drain_until_end(process, deadline));
+  if (!output)
     return fail(Code::kDeadlineExceeded, "{} {} was killed: it ran longer than {} ms", program,
                 fmt::join(arguments, " "), time_limit.count());
-  const auto status = process->wait();
-  if (!status) return std::unexpected(status.error());
-  std::string& errors = (*output)->err;
+  ASSIGN_OR_RETURN(const auto status, process.wait());
+  std::string& errors = output->err;
   while (errors.ends_with('\n')) errors.pop_back();
-  if (!status->succeeded())
-    return fail(Code::kInternal, "{} {}: {}", program, describe(*status), errors);
-  return ProgramOutput{.out = std::move((*output)->out), .errors = std::move(errors)};
+  if (!status.succeeded())
+    return fail(Code::kInternal, "{} {}: {}", program, describe(status), errors);
+  return ProgramOutput{.out = std::move(output->out), .errors = std::move(errors)};
 }
 
 }  // namespace lvmd

@@ -36,7 +36,7 @@ Status block_signals(std::initializer_list<int> signals) {
 }
 
 Result<UniqueFd> watch_signals(std::initializer_list<int> signals) {
-  if (auto blocked = block_signals(signals); !blocked) return std::unexpected(blocked.error());
+  RETURN_IF_ERROR(block_signals(signals));
   const sigset_t set = set_of(signals);
   UniqueFd fd{::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)};
   if (!fd) return fail_errno(errno, "signalfd");

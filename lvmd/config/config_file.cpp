@@ -123,18 +123,15 @@ Result<ParsedConfig> parse_config(std::string_view text, std::string_view file_n
     findings.error({.line = std::max(exception.mark.line, 0) + 1, .key = ""},
                    fmt::format("not valid YAML: {}", exception.msg));
   }
-  auto warnings = findings.conclude(parsed.config.strict);
-  if (!warnings) return std::unexpected(warnings.error());
-  parsed.warnings = std::move(*warnings);
+  ASSIGN_OR_RETURN(parsed.warnings, findings.conclude(parsed.config.strict));
   return parsed;
 }
 
 Result<ParsedConfig> load_config(const std::string& path) {
   const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
   if (!fd) return fail_errno(errno, path);
-  const auto text = read_all(fd.get(), path);
-  if (!text) return std::unexpected(text.error());
-  return parse_config(*text, path);
+  ASSIGN_OR_RETURN(const auto text, read_all(fd.get(), path));
+  return parse_config(text, path);
 }
 
 }  // namespace lvmd::config

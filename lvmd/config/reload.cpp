@@ -41,9 +41,8 @@ void compare(const std::vector<Class>& before, const std::vector<Class>& after,
 }  // namespace
 
 Result<Reload> reload_config(const std::string& path, const Config& running) {
-  auto parsed = load_config(path);
-  if (!parsed) return std::unexpected(std::move(parsed.error()));
-  Reload reload{.config = std::move(parsed->config), .warnings = std::move(parsed->warnings)};
+  ASSIGN_OR_RETURN(auto parsed, load_config(path));
+  Reload reload{.config = std::move(parsed.config), .warnings = std::move(parsed.warnings)};
   Config& config = reload.config;
   keep("socket-name", config.socket_path, running.socket_path, reload.warnings);
   keep("socket-group", config.socket_group, running.socket_group, reload.warnings);

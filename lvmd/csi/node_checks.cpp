@@ -40,11 +40,10 @@ Status require(std::string_view field, std::string_view value) {
 Result<internal::KubeletTarget> target_at(std::string_view field, const std::string& path,
                                           std::initializer_list<TargetKind> kinds,
                                           const model::KubeletRoot& root) {
-  if (auto given = require(field, path); !given) return std::unexpected(given.error());
-  const auto target = model::parse_kubelet_target(field, path, root);
-  if (!target) return std::unexpected(target.error());
+  RETURN_IF_ERROR(require(field, path));
+  ASSIGN_OR_RETURN(const auto target, model::parse_kubelet_target(field, path, root));
   for (const TargetKind kind : kinds)
-    if (target->kind == kind) return ipc::to_proto(*target);
+    if (target.kind == kind) return ipc::to_proto(target);
   return fail(Code::kInvalidArgument,
               "{} \"{}\" is a path of kubelet for another kind of volume or another call", field,
               path)
@@ -80,8 +79,7 @@ Status check_capability(const VolumeCapability& capability, const model::Kubelet
         .about("volume_capability.mount.volume_mount_group", mount.volume_mount_group());
   const std::string fs_type = model::driver_of(mount.fs_type());
   if (!fs_type.empty())
-    if (auto valid = model::check_file_system("volume_capability.mount.fs_type", fs_type); !valid)
-      return valid;
+    RETURN_IF_ERROR(model::check_file_system("volume_capability.mount.fs_type", fs_type));
   const std::vector<std::string> flags{mount.mount_flags().begin(), mount.mount_flags().end()};
   const auto options = model::parse_csi_options(flags, fs_type, root.extra_mount_options);
   return options ? Status{} : std::unexpected(options.error());
@@ -90,7 +88,7 @@ Status check_capability(const VolumeCapability& capability, const model::Kubelet
 // Checks what every call that mounts has.
 template <typename Request>
 Status check_mounting(const Request& request, const model::KubeletRoot& root) {
-  if (auto given = require(kVolumeId, request.volume_id()); !given) return given;
+  RETURN_IF_ERROR(require(kVolumeId, request.volume_id()));
   if (!request.has_volume_capability()) return missing("volume_capability");
   return check_capability(request.volume_capability(), root);
 }
@@ -111,17 +109,17 @@ bool is_block_path(std::string_view path, const model::KubeletRoot& root) {
 // A call for the usage of the mount at `path`.
 Result<NodeCall> usage(const std::string& volume, std::string_view field, const std::string& path,
                        const model::KubeletRoot& root) {
-  if (auto given = require(kVolumeId, volume); !given) return std::unexpected(given.error());
+  RETURN_IF_ERROR(require(kVolumeId, volume));
   NodeCall call{.volume = volume, .job = {}};
   internal::KubeletTarget& target = *call.job.mutable_usage()->mutable_kubelet_target();
   if (const auto device = model::published_device(path, root)) {
     target = ipc::to_proto(*device);
     return call;
   }
-  auto given = target_at(
-      field, path, {TargetKind::kStaging, TargetKind::kPodMount, TargetKind::kPodDevice}, root);
-  if (!given) return std::unexpected(given.error());
-  target = std::move(*given);
+  ASSIGN_OR_RETURN(
+      target,
+      target_at(field, path, {TargetKind::kStaging, TargetKind::kPodMount, TargetKind::kPodDevice},
+                root));
   return call;
 }
 
@@ -129,14 +127,14 @@ Result<NodeCall> usage(const std::string& volume, std::string_view field, const 
 
 Result<NodeCall> check(const ::csi::v1::NodeStageVolumeRequest& request,
                        const model::KubeletRoot& root) {
-  if (auto valid = check_mounting(request, root); !valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_mounting(request, root));
   const VolumeCapability& capability = request.volume_capability();
   const TargetKind kind = capability.has_block() ? TargetKind::kBlockStaging : TargetKind::kStaging;
-  auto target = target_at(kStagingPath, request.staging_target_path(), {kind}, root);
-  if (!target) return std::unexpected(target.error());
+  ASSIGN_OR_RETURN(auto target,
+                   target_at(kStagingPath, request.staging_target_path(), {kind}, root));
   NodeCall call{.volume = request.volume_id(), .job = {}};
   internal::StageVolume& stage = *call.job.mutable_stage();
-  *stage.mutable_target() = std::move(*target);
+  *stage.mutable_target() = std::move(target);
   stage.set_fs_type(model::driver_of(capability.mount().fs_type()));
   *stage.mutable_mount_flags() = capability.mount().mount_flags();
   return call;
@@ -144,29 +142,27 @@ Result<NodeCall> check(const ::csi::v1::NodeStageVolumeRequest& request,
 
 Result<NodeCall> check(const ::csi::v1::NodeUnstageVolumeRequest& request,
                        const model::KubeletRoot& root) {
-  if (auto given = require(kVolumeId, request.volume_id()); !given)
-    return std::unexpected(given.error());
-  auto target = target_at(kStagingPath, request.staging_target_path(),
-                          {TargetKind::kStaging, TargetKind::kBlockStaging}, root);
-  if (!target) return std::unexpected(target.error());
-  return unmount(request.volume_id(), std::move(*target));
+  RETURN_IF_ERROR(require(kVolumeId, request.volume_id()));
+  ASSIGN_OR_RETURN(auto target, target_at(kStagingPath, request.staging_target_path(),
+                                          {TargetKind::kStaging, TargetKind::kBlockStaging}, root));
+  return unmount(request.volume_id(), std::move(target));
 }
 
 Result<NodeCall> check(const ::csi::v1::NodePublishVolumeRequest& request,
                        const model::KubeletRoot& root) {
-  if (auto valid = check_mounting(request, root); !valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_mounting(request, root));
   const VolumeCapability& capability = request.volume_capability();
   const bool is_block = capability.has_block();
-  auto staging = target_at(kStagingPath, request.staging_target_path(),
-                           {is_block ? TargetKind::kBlockStaging : TargetKind::kStaging}, root);
-  if (!staging) return std::unexpected(staging.error());
-  auto target = target_at(kTargetPath, request.target_path(),
-                          {is_block ? TargetKind::kPodDevice : TargetKind::kPodMount}, root);
-  if (!target) return std::unexpected(target.error());
+  ASSIGN_OR_RETURN(auto staging,
+                   target_at(kStagingPath, request.staging_target_path(),
+                             {is_block ? TargetKind::kBlockStaging : TargetKind::kStaging}, root));
+  ASSIGN_OR_RETURN(auto target,
+                   target_at(kTargetPath, request.target_path(),
+                             {is_block ? TargetKind::kPodDevice : TargetKind::kPodMount}, root));
   NodeCall call{.volume = request.volume_id(), .job = {}};
   internal::PublishVolume& publish = *call.job.mutable_publish();
-  *publish.mutable_target() = std::move(*target);
-  if (!is_block) *publish.mutable_staging() = std::move(*staging);
+  *publish.mutable_target() = std::move(target);
+  if (!is_block) *publish.mutable_staging() = std::move(staging);
   publish.set_read_only(request.readonly() ||
                         capability.access_mode().mode() ==
                             VolumeCapability::AccessMode::SINGLE_NODE_READER_ONLY);
@@ -179,12 +175,10 @@ Result<NodeCall> check(const ::csi::v1::NodePublishVolumeRequest& request,
 
 Result<NodeCall> check(const ::csi::v1::NodeUnpublishVolumeRequest& request,
                        const model::KubeletRoot& root) {
-  if (auto given = require(kVolumeId, request.volume_id()); !given)
-    return std::unexpected(given.error());
-  auto target = target_at(kTargetPath, request.target_path(),
-                          {TargetKind::kPodMount, TargetKind::kPodDevice}, root);
-  if (!target) return std::unexpected(target.error());
-  return unmount(request.volume_id(), std::move(*target));
+  RETURN_IF_ERROR(require(kVolumeId, request.volume_id()));
+  ASSIGN_OR_RETURN(auto target, target_at(kTargetPath, request.target_path(),
+                                          {TargetKind::kPodMount, TargetKind::kPodDevice}, root));
+  return unmount(request.volume_id(), std::move(target));
 }
 
 Result<NodeCall> check(const ::csi::v1::NodeGetVolumeStatsRequest& request,
@@ -196,24 +190,21 @@ Result<NodeCall> check(const ::csi::v1::NodeGetVolumeHealthRequest& request,
                        const model::KubeletRoot& root) {
   if (!request.volume_publish_path().empty())
     return usage(request.volume_id(), kPublishPath, request.volume_publish_path(), root);
-  if (auto given = require(kVolumeId, request.volume_id()); !given)
-    return std::unexpected(given.error());
+  RETURN_IF_ERROR(require(kVolumeId, request.volume_id()));
   NodeCall call{.volume = request.volume_id(), .job = {}};
   if (request.staging_target_path().empty()) return call;
-  auto staging = target_at(kStagingPath, request.staging_target_path(),
-                           {TargetKind::kStaging, TargetKind::kBlockStaging}, root);
-  if (!staging) return std::unexpected(staging.error());
-  if (staging->kind() == internal::KubeletTarget::STAGING)
-    *call.job.mutable_usage()->mutable_kubelet_target() = std::move(*staging);
+  ASSIGN_OR_RETURN(auto staging,
+                   target_at(kStagingPath, request.staging_target_path(),
+                             {TargetKind::kStaging, TargetKind::kBlockStaging}, root));
+  if (staging.kind() == internal::KubeletTarget::STAGING)
+    *call.job.mutable_usage()->mutable_kubelet_target() = std::move(staging);
   return call;
 }
 
 Result<NodeCall> check(const ::csi::v1::NodeExpandVolumeRequest& request,
                        const model::KubeletRoot& root) {
-  if (auto given = require(kVolumeId, request.volume_id()); !given)
-    return std::unexpected(given.error());
-  if (auto given = require(kVolumePath, request.volume_path()); !given)
-    return std::unexpected(given.error());
+  RETURN_IF_ERROR(require(kVolumeId, request.volume_id()));
+  RETURN_IF_ERROR(require(kVolumePath, request.volume_path()));
   NodeCall call{.volume = request.volume_id(), .job = {}};
   const bool is_block = request.has_volume_capability()
                             ? request.volume_capability().has_block()

@@ -62,17 +62,15 @@ Result<std::optional<volumes::HandledVolume>> NodeService::find_volume(NodeCall&
   internal::VolumeDevice* const device = device_in(call.job);
   // An unmount needs only the target. The job to expand a raw block volume has no device.
   if (call.job.has_unmount()) return std::nullopt;
-  auto volume = volumes::volume_by_handle(*backend_.catalog(), backend_.read_model(), call.volume);
-  if (!volume) return std::unexpected(volume.error());
+  ASSIGN_OR_RETURN(auto volume, volumes::volume_by_handle(*backend_.catalog(),
+                                                          backend_.read_model(), call.volume));
   if (call.job.has_stage() || call.job.has_publish())
-    if (auto whole = model::check_restored("volume_id", *volume->volume); !whole)
-      return std::unexpected(whole.error());
+    RETURN_IF_ERROR(model::check_restored("volume_id", *volume.volume));
   if (device != nullptr) {
-    if (auto active = volumes::check_active(volume->device); !active)
-      return std::unexpected(active.error());
-    *device = volume->device;
+    RETURN_IF_ERROR(volumes::check_active(volume.device));
+    *device = volume.device;
   }
-  return std::optional{*std::move(volume)};
+  return std::optional{std::move(volume)};
 }
 
 server::UnaryReactor* NodeService::refuse(server::Context& context,

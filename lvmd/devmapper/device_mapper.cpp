@@ -39,38 +39,32 @@ __attribute__((format(printf, 5, 6))) void to_log(int level, const char* /*file*
 // The state of the thin-pool target in the result of a status task. Absent if the device is gone or
 // has another target, for example between two steps of LVM.
 Result<std::optional<model::ThinPoolState>> pool_state(dm_task* task) {
-  const auto device = device_state(task);
-  if (!device) return std::unexpected(device.error());
-  if (!*device) return std::nullopt;
+  ASSIGN_OR_RETURN(const auto device, device_state(task));
+  if (!device) return std::nullopt;
   std::optional<std::string> line;
   auto visited = for_each_target(task, [&](std::string_view target, const std::string& status) {
     if (target == "thin-pool") line = status;
     return Status{};
   });
-  if (!visited) return std::unexpected(visited.error());
+  RETURN_IF_ERROR(visited);
   if (!line) return std::nullopt;
-  auto state = parse_thin_pool_status(*line);
-  if (!state) return std::unexpected(state.error());
-  state->device = **device;
-  return std::optional{*std::move(state)};
+  ASSIGN_OR_RETURN(auto state, parse_thin_pool_status(*line));
+  state.device = *device;
+  return std::optional{std::move(state)};
 }
 
 // The device with its target status; absent if it is gone.
 Result<std::optional<model::VolumeDevice>> with_targets(const std::string& uuid) {
-  const auto task = run_task(DM_DEVICE_STATUS, ByUuid{uuid});
-  if (!task) return std::unexpected(task.error());
-  const auto state = device_state(task->get());
-  if (!state) return std::unexpected(state.error());
-  if (!*state) return std::nullopt;
-  model::VolumeDevice device{.state = **state, .target = {}};
+  ASSIGN_OR_RETURN(const auto task, run_task(DM_DEVICE_STATUS, ByUuid{uuid}));
+  ASSIGN_OR_RETURN(const auto state, device_state(task.get()));
+  if (!state) return std::nullopt;
+  model::VolumeDevice device{.state = *state, .target = {}};
   auto visited =
-      for_each_target(task->get(), [&](std::string_view target, const std::string& line) -> Status {
-        auto status = parse_target_status(target, line, device.target);
-        if (!status) return std::unexpected(status.error());
-        device.target = *std::move(status);
+      for_each_target(task.get(), [&](std::string_view target, const std::string& line) -> Status {
+        ASSIGN_OR_RETURN(device.target, parse_target_status(target, line, device.target));
         return {};
       });
-  if (!visited) return std::unexpected(visited.error());
+  RETURN_IF_ERROR(visited);
   return device;
 }
 
@@ -92,21 +86,17 @@ DeviceMapper::DeviceMapper() { dm_log_with_errno_init(&to_log); }
 
 Status DeviceMapper::add_listed(const ListedDevice& listed, std::string_view vg_id,
                                 const Ids& with_status, model::VgDevices& devices) {
-  const auto info = control_->info(listed.number);
-  if (!info) return std::unexpected(info.error());
-  const auto device = *info ? parse_device_uuid((*info)->uuid, vg_id) : std::nullopt;
+  ASSIGN_OR_RETURN(const auto info, control_->info(listed.number));
+  const auto device = info ? parse_device_uuid(info->uuid, vg_id) : std::nullopt;
   if (!device || device->layer == DeviceLayer::kInner) return {};
   if (device->layer == DeviceLayer::kThinPool) {
-    const auto pool = thin_pool(vg_id, device->lv_id);
-    if (!pool) return std::unexpected(pool.error());
-    if (*pool) devices.thin_pools.insert_or_assign(device->lv_id, **pool);
+    ASSIGN_OR_RETURN(const auto pool, thin_pool(vg_id, device->lv_id));
+    if (pool) devices.thin_pools.insert_or_assign(device->lv_id, *pool);
     return {};
   }
-  std::optional<model::VolumeDevice> found{{.state = (*info)->state, .target = {}}};
+  std::optional<model::VolumeDevice> found{{.state = info->state, .target = {}}};
   if (with_status.contains(device->lv_id)) {
-    const auto whole = with_targets((*info)->uuid);
-    if (!whole) return std::unexpected(whole.error());
-    found = *whole;
+    ASSIGN_OR_RETURN(found, with_targets(info->uuid));
   }
   if (found) add_device(*device, *found, devices);
   return {};
@@ -115,34 +105,29 @@ Status DeviceMapper::add_listed(const ListedDevice& listed, std::string_view vg_
 Result<model::VgDevices> DeviceMapper::devices(std::string_view vg_name, std::string_view vg_id,
                                                const Ids& with_status) {
   if (!control_) {
-    auto control = DmControl::open();
-    if (!control) return std::unexpected(control.error());
-    control_ = *std::move(control);
+    ASSIGN_OR_RETURN(control_, DmControl::open());
   }
-  const auto listed = control_->list();
-  if (!listed) return std::unexpected(listed.error());
+  ASSIGN_OR_RETURN(const auto listed, control_->list());
   model::VgDevices result;
   const std::string prefix = device_name_prefix(vg_name);
-  for (const ListedDevice& each : *listed)
+  for (const ListedDevice& each : listed)
     if (each.name.starts_with(prefix))
-      if (auto added = add_listed(each, vg_id, with_status, result); !added)
-        return std::unexpected(added.error());
+      RETURN_IF_ERROR(add_listed(each, vg_id, with_status, result));
   return result;
 }
 
 Result<std::optional<model::DeviceState>> DeviceMapper::device(std::string_view vg_id,
                                                                std::string_view lv_id) {
-  const auto info = run_task(DM_DEVICE_INFO, ByUuid{model::mapped_uuid(vg_id, lv_id)});
-  if (!info) return std::unexpected(info.error());
-  return device_state(info->get());
+  ASSIGN_OR_RETURN(const auto info,
+                   run_task(DM_DEVICE_INFO, ByUuid{model::mapped_uuid(vg_id, lv_id)}));
+  return device_state(info.get());
 }
 
 Result<std::optional<model::ThinPoolState>> DeviceMapper::thin_pool(std::string_view vg_id,
                                                                     std::string_view lv_id) {
-  const auto status =
-      run_task(DM_DEVICE_STATUS, ByUuid{model::mapped_uuid(vg_id, lv_id) + "-tpool"});
-  if (!status) return std::unexpected(status.error());
-  return pool_state(status->get());
+  ASSIGN_OR_RETURN(const auto status,
+                   run_task(DM_DEVICE_STATUS, ByUuid{model::mapped_uuid(vg_id, lv_id) + "-tpool"}));
+  return pool_state(status.get());
 }
 
 Result<std::optional<model::Redundancy>> DeviceMapper::redundancy(std::string_view vg_id,
@@ -150,10 +135,9 @@ Result<std::optional<model::Redundancy>> DeviceMapper::redundancy(std::string_vi
   // Under a snapshot or a cache, the target is in the layer "-real".
   const std::string own = model::mapped_uuid(vg_id, lv_id);
   for (const std::string& uuid : {own, own + "-real"}) {
-    const auto device = with_targets(uuid);
-    if (!device) return std::unexpected(device.error());
-    if (!*device) continue;
-    if (const auto found = model::redundancy_of((*device)->target)) return found;
+    ASSIGN_OR_RETURN(const auto device, with_targets(uuid));
+    if (!device) continue;
+    if (const auto found = model::redundancy_of(device->target)) return found;
   }
   return std::nullopt;
 }

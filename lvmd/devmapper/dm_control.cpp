@@ -111,15 +111,13 @@ Result<std::string_view> DmControl::query(unsigned long command, std::uint64_t n
 }
 
 Result<std::vector<ListedDevice>> DmControl::list() {
-  const auto answer = query(DM_LIST_DEVICES, 0);
-  if (!answer) return std::unexpected(answer.error());
-  return entries(*answer);
+  ASSIGN_OR_RETURN(const auto answer, query(DM_LIST_DEVICES, 0));
+  return entries(answer);
 }
 
 Result<std::vector<std::uint64_t>> DmControl::dependencies(std::uint64_t number) {
-  const auto answer = query(DM_TABLE_DEPS, number);
-  if (!answer) return std::unexpected(answer.error());
-  return targets_of(*answer);
+  ASSIGN_OR_RETURN(const auto answer, query(DM_TABLE_DEPS, number));
+  return targets_of(answer);
 }
 
 Status DmControl::clear(std::uint64_t number) const {
@@ -136,9 +134,8 @@ Status DmControl::resume(std::uint64_t number) const {
 }
 
 Result<bool> DmControl::remove(std::string_view uuid) const {
-  auto request = header_for(uuid);
-  if (!request) return std::unexpected(request.error());
-  if (::ioctl(fd_.get(), DM_DEV_REMOVE, &*request) == 0 || errno == ENXIO) return true;
+  ASSIGN_OR_RETURN(auto request, header_for(uuid));
+  if (::ioctl(fd_.get(), DM_DEV_REMOVE, &request) == 0 || errno == ENXIO) return true;
   if (errno == EBUSY) return false;
   return control_error(errno);
 }

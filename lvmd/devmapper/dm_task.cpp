@@ -60,7 +60,7 @@ Status for_each_target(
     char* status = nullptr;
     next = dm_get_next_target(task, next, &start, &length, &type, &status);
     if (type == nullptr || status == nullptr) continue;
-    if (auto visited = visit(type, status); !visited) return visited;
+    RETURN_IF_ERROR(visit(type, status));
   } while (next != nullptr);
   return {};
 }

@@ -6,19 +6,15 @@
 namespace lvmd::devmapper {
 
 Result<std::vector<GroupDevice>> list_group_devices(std::string_view vg_id) {
-  auto control = DmControl::open();
-  if (!control) return std::unexpected(control.error());
-  const auto all = control->list();
-  if (!all) return std::unexpected(all.error());
+  ASSIGN_OR_RETURN(auto control, DmControl::open());
+  ASSIGN_OR_RETURN(const auto all, control.list());
   std::vector<GroupDevice> devices;
-  for (const ListedDevice& listed : *all) {
-    const auto info = control->info(listed.number);
-    if (!info) return std::unexpected(info.error());
-    const auto volume = *info ? parse_device_uuid((*info)->uuid, vg_id) : std::nullopt;
+  for (const ListedDevice& listed : all) {
+    ASSIGN_OR_RETURN(const auto info, control.info(listed.number));
+    const auto volume = info ? parse_device_uuid(info->uuid, vg_id) : std::nullopt;
     if (!volume) continue;
-    const auto below = control->dependencies(listed.number);
-    if (!below) return std::unexpected(below.error());
-    devices.push_back({.listed = listed, .info = **info, .volume = *volume, .below = *below});
+    ASSIGN_OR_RETURN(const auto below, control.dependencies(listed.number));
+    devices.push_back({.listed = listed, .info = *info, .volume = *volume, .below = below});
   }
   return devices;
 }
@@ -37,15 +33,13 @@ Status remove_devices(std::vector<GroupDevice> devices) {
     if (device.info.state.open_count > std::ranges::count_if(devices, may_use_it))
       return in_use(device);
   }
-  const auto control = DmControl::open();
-  if (!control) return std::unexpected(control.error());
+  ASSIGN_OR_RETURN(const auto control, DmControl::open());
   // A table that is only loaded also holds devices open, so `below` does not give the order.
   while (!devices.empty()) {
     std::vector<GroupDevice> open;
     for (const GroupDevice& device : devices) {
-      const auto removed = control->remove(device.info.uuid);
-      if (!removed) return std::unexpected(removed.error());
-      if (!*removed) open.push_back(device);
+      ASSIGN_OR_RETURN(const auto removed, control.remove(device.info.uuid));
+      if (!removed) open.push_back(device);
     }
     if (open.size() == devices.size()) return in_use(open.front());
     devices = std::move(open);

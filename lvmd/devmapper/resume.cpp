@@ -26,19 +26,15 @@ class Resumer {
   // Resumes the devices below first: a pool reads its metadata when it is resumed.
   Status visit(std::uint64_t number) {
     if (!seen_.insert(number).second) return {};
-    const auto info = control_.info(number);
-    if (!info) return std::unexpected(info.error());
-    if (!*info || !parse_device_uuid((*info)->uuid, vg_id_)) return {};
-    const auto below = control_.dependencies(number);
-    if (!below) return std::unexpected(below.error());
-    for (const std::uint64_t each : *below)
-      if (is_mapped(each))
-        if (auto visited = visit(each); !visited) return visited;
-    const model::DeviceState& state = (*info)->state;
+    ASSIGN_OR_RETURN(const auto info, control_.info(number));
+    if (!info || !parse_device_uuid(info->uuid, vg_id_)) return {};
+    ASSIGN_OR_RETURN(const auto below, control_.dependencies(number));
+    for (const std::uint64_t each : below)
+      if (is_mapped(each)) RETURN_IF_ERROR(visit(each));
+    const model::DeviceState& state = info->state;
     if (!state.suspended || !state.live_table) return {};
-    if (state.inactive_table)
-      if (auto cleared = control_.clear(number); !cleared) return cleared;
-    if (auto resumed = control_.resume(number); !resumed) return resumed;
+    if (state.inactive_table) RETURN_IF_ERROR(control_.clear(number));
+    RETURN_IF_ERROR(control_.resume(number));
     resumed_.push_back(name_of(number));
     return {};
   }
@@ -66,17 +62,13 @@ class Resumer {
 
 Result<std::vector<std::string>> resume_volumes(std::string_view vg_name, std::string_view vg_id,
                                                 const std::set<std::string, std::less<>>& volumes) {
-  auto control = DmControl::open();
-  if (!control) return std::unexpected(control.error());
-  auto listed = control->list();
-  if (!listed) return std::unexpected(listed.error());
-  Resumer resumer{*std::move(control), *std::move(listed), vg_id};
+  ASSIGN_OR_RETURN(auto control, DmControl::open());
+  ASSIGN_OR_RETURN(auto listed, control.list());
+  Resumer resumer{std::move(control), std::move(listed), vg_id};
   for (const std::string& volume : volumes) {
     const std::string mapped = model::mapped_name(vg_name, volume);
     for (const ListedDevice& device : resumer.listed())
-      if (is_device_of(device.name, mapped))
-        if (auto visited = resumer.visit(device.number); !visited)
-          return std::unexpected(visited.error());
+      if (is_device_of(device.name, mapped)) RETURN_IF_ERROR(resumer.visit(device.number));
   }
   return std::move(resumer).resumed();
 }

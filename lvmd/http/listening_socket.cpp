@@ -48,9 +48,8 @@ std::uint16_t port_of(int fd) {
 }  // namespace
 
 Result<ListeningSocket> listen_at(const std::string& address) {
-  const auto addresses = resolve(address);
-  if (!addresses) return std::unexpected(addresses.error());
-  const addrinfo& to = **addresses;
+  ASSIGN_OR_RETURN(const auto addresses, resolve(address));
+  const addrinfo& to = *addresses;
   UniqueFd fd{::socket(to.ai_family, to.ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
   if (!fd) return fail_errno(errno, fmt::format("creating a socket for {}", address));
   const int on = 1;

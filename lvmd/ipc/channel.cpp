@@ -66,7 +66,7 @@ Result<bool> read_exactly(int fd, char* data, std::size_t size, std::vector<Uniq
     if (got < 0) {
       if (errno == EINTR) continue;
       if (errno == EAGAIN || errno == EWOULDBLOCK) {
-        if (auto ready = wait(fd, POLLIN, -1); !ready) return std::unexpected(ready.error());
+        RETURN_IF_ERROR(wait(fd, POLLIN, -1));
         continue;
       }
       if (errno == ECONNRESET && done == 0) return false;
@@ -101,7 +101,7 @@ Status send_all(int socket, std::string& bytes, std::span<const int> fds) {
     }
     if (errno == EINTR) continue;
     if (errno == EAGAIN || errno == EWOULDBLOCK) {
-      if (auto ready = wait(socket, POLLOUT, -1); !ready) return std::unexpected(ready.error());
+      RETURN_IF_ERROR(wait(socket, POLLOUT, -1));
       continue;
     }
     if (errno == EPIPE || errno == ECONNRESET)
@@ -133,9 +133,9 @@ Status Channel::send(const google::protobuf::MessageLite& message, std::span<con
 Result<std::optional<Frame>> Channel::receive_frame() {
   Frame frame;
   std::array<char, kHeaderSize> header{};
-  const auto begun = read_exactly(socket_.get(), header.data(), header.size(), frame.fds);
-  if (!begun) return std::unexpected(begun.error());
-  if (!*begun) return std::nullopt;
+  ASSIGN_OR_RETURN(const auto begun,
+                   read_exactly(socket_.get(), header.data(), header.size(), frame.fds));
+  if (!begun) return std::nullopt;
   std::uint32_t size = 0;
   for (unsigned i = 0; i < kHeaderSize; ++i)
     size |= static_cast<std::uint32_t>(static_cast<unsigned char>(header[i])) << (8 * i);
@@ -144,9 +144,9 @@ Result<std::optional<Frame>> Channel::receive_frame() {
                 kMaxFrameSize);
   frame.payload.resize(size);
   if (size == 0) return frame;
-  const auto rest = read_exactly(socket_.get(), frame.payload.data(), size, frame.fds);
-  if (!rest) return std::unexpected(rest.error());
-  if (!*rest) return fail(Code::kUnavailable, "the channel ended within a frame");
+  ASSIGN_OR_RETURN(const auto rest,
+                   read_exactly(socket_.get(), frame.payload.data(), size, frame.fds));
+  if (!rest) return fail(Code::kUnavailable, "the channel ended within a frame");
   return frame;
 }
 

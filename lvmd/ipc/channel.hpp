@@ -80,13 +80,12 @@ class Channel {
 
 template <typename Message>
 Result<std::optional<Channel::Received<Message>>> Channel::receive() {
-  auto frame = receive_frame();
-  if (!frame) return std::unexpected(std::move(frame.error()));
-  if (!*frame) return std::nullopt;
-  Received<Message> received{.message = {}, .fds = std::move((*frame)->fds)};
-  const std::size_t size = (*frame)->payload.size();
-  const bool parsed = received.message.ParseFromString((*frame)->payload);
-  wipe((*frame)->payload);
+  ASSIGN_OR_RETURN(auto frame, receive_frame());
+  if (!frame) return std::nullopt;
+  Received<Message> received{.message = {}, .fds = std::move(frame->fds)};
+  const std::size_t size = frame->payload.size();
+  const bool parsed = received.message.ParseFromString(frame->payload);
+  wipe(frame->payload);
   if (!parsed)
     return fail(Code::kInvalidArgument, "a frame of {} bytes is not a {}", size,
                 Message().GetTypeName());

@@ -44,9 +44,7 @@ Result<model::DeviceClass> device_class_from(const internal::DeviceClass& from) 
   to.erase = erase.value_or(model::Erase::kNone);
   if (from.erase_rate_mib() != 0) to.erase_rate_mib = from.erase_rate_mib();
   if (from.has_thin_pool()) {
-    auto pool = thin_pool_from(from.thin_pool(), from.name());
-    if (!pool) return std::unexpected(pool.error());
-    to.thin_pool = std::move(*pool);
+    ASSIGN_OR_RETURN(to.thin_pool, thin_pool_from(from.thin_pool(), from.name()));
   }
   return to;
 }
@@ -114,9 +112,8 @@ internal::ClassCatalog to_proto(const model::ClassCatalog& catalog) {
 Result<model::ClassCatalog> from_proto(const internal::ClassCatalog& catalog) {
   model::ClassCatalog to;
   for (const internal::DeviceClass& from : catalog.device_classes()) {
-    auto device_class = device_class_from(from);
-    if (!device_class) return std::unexpected(device_class.error());
-    to.device_classes.push_back(std::move(*device_class));
+    ASSIGN_OR_RETURN(auto device_class, device_class_from(from));
+    to.device_classes.push_back(std::move(device_class));
   }
   for (const internal::OptionClass& from : catalog.option_classes())
     to.option_classes.push_back(

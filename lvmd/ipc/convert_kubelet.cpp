@@ -44,8 +44,7 @@ Result<model::KubeletTarget> from_proto(const internal::KubeletTarget& target) {
                 static_cast<int>(target.kind()))
         .because(reason::kInvalidTarget);
   model::KubeletTarget ours{.kind = kind->first, .volume = target.volume(), .pod = target.pod()};
-  if (auto valid = model::check_kubelet_target(ours); !valid)
-    return std::unexpected(std::move(valid.error()));
+  RETURN_IF_ERROR(model::check_kubelet_target(ours));
   return ours;
 }
 

@@ -215,13 +215,12 @@ Result<model::VolumeGroup> from_proto(const internal::VolumeGroup& from) {
     to.physical_volumes.push_back(pv_from_proto(pv));
   to.logical_volumes.reserve(static_cast<std::size_t>(from.logical_volumes_size()));
   for (const internal::LogicalVolume& lv : from.logical_volumes()) {
-    auto converted = from_proto(lv);
-    if (!converted) return std::unexpected(converted.error());
+    ASSIGN_OR_RETURN(auto converted, from_proto(lv));
     // find() requires the order.
-    if (!to.logical_volumes.empty() && !(to.logical_volumes.back().name < converted->name))
+    if (!to.logical_volumes.empty() && !(to.logical_volumes.back().name < converted.name))
       return fail(Code::kInvalidArgument, "the volumes of {} are not sorted at {}", to.name,
-                  converted->name);
-    to.logical_volumes.push_back(std::move(*converted));
+                  converted.name);
+    to.logical_volumes.push_back(std::move(converted));
   }
   return to;
 }
@@ -247,12 +246,11 @@ Result<model::VgState> from_proto(const internal::VgState& from) {
       .name = from.name(), .observed_at = {from.observed_at()}, .group = std::unexpected(Error{})};
   switch (from.group_case()) {
     case internal::VgState::kVolumeGroup: {
-      auto group = from_proto(from.volume_group());
-      if (!group) return std::unexpected(group.error());
-      if (group->name != from.name())
+      ASSIGN_OR_RETURN(auto group, from_proto(from.volume_group()));
+      if (group.name != from.name())
         return fail(Code::kInvalidArgument, "the state of {} contains group {}", from.name(),
-                    group->name);
-      to.group = std::move(*group);
+                    group.name);
+      to.group = std::move(group);
       return to;
     }
     case internal::VgState::kUnavailable:

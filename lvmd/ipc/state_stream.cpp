@@ -66,12 +66,11 @@ Result<model::VgState> StateReader::read(const internal::VgState& frame) {
     if (state && state->group) last_ = *state->group;
     return state;
   }
-  auto group = apply(frame.change());
-  if (!group) return std::unexpected(std::move(group.error()));
-  if (group->name != frame.name())
+  ASSIGN_OR_RETURN(auto group, apply(frame.change()));
+  if (group.name != frame.name())
     return fail(Code::kInvalidArgument, "the state of {} contains group {}", frame.name(),
-                group->name);
-  last_ = *std::move(group);
+                group.name);
+  last_ = std::move(group);
   return model::VgState{
       .name = frame.name(), .observed_at = {frame.observed_at()}, .group = *last_};
 }

@@ -116,9 +116,8 @@ Result<std::span<const std::string>> LvmCommand::arguments() const {
 }
 
 Result<std::string> LvmCommand::line() const {
-  const auto all = arguments();
-  if (!all) return std::unexpected(all.error());
-  return fmt::format("{}", fmt::join(*all, " "));
+  ASSIGN_OR_RETURN(const auto all, arguments());
+  return fmt::format("{}", fmt::join(all, " "));
 }
 
 void LvmCommand::add(std::string_view argument, Origin origin) {

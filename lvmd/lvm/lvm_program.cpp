@@ -56,28 +56,21 @@ LvmOutcome outcome_of(const ExitStatus& status, std::string_view out, std::strin
 Result<LvmOutcome> LvmProgram::run(const LvmCommand& command) {
   // lvmd cannot set udev flags in another process, so there LVM wipes new volumes itself.
   const LvmCommand whole = with_settings(LvmCommand{command}.wiped_by_lvm());
-  const auto arguments = whole.arguments();
-  if (!arguments) return std::unexpected(arguments.error());
-  const auto out = make_output("lvm stdout");
-  if (!out) return std::unexpected(out.error());
-  const auto err = make_output("lvm stderr");
-  if (!err) return std::unexpected(err.error());
+  ASSIGN_OR_RETURN(const auto arguments, whole.arguments());
+  ASSIGN_OR_RETURN(const auto out, make_output("lvm stdout"));
+  ASSIGN_OR_RETURN(const auto err, make_output("lvm stderr"));
 
   std::vector<std::string> argv = prefix_;
-  argv.insert(argv.end(), arguments->begin(), arguments->end());
+  argv.insert(argv.end(), arguments.begin(), arguments.end());
   // A signal that stops lvmd must not stop an LVM command.
-  auto process = Process::start({.arguments = std::move(argv),
-                                 .output = out->get(),
-                                 .errors = err->get(),
-                                 .keep_signal_mask = true});
-  if (!process) return std::unexpected(process.error());
-  const auto status = process->wait();
-  if (!status) return std::unexpected(status.error());
-  const auto printed = printed_to(*out);
-  if (!printed) return std::unexpected(printed.error());
-  const auto errors = printed_to(*err);
-  if (!errors) return std::unexpected(errors.error());
-  LvmOutcome outcome = outcome_of(*status, *printed, *errors);
+  ASSIGN_OR_RETURN(auto process, Process::start({.arguments = std::move(argv),
+                                                 .output = out.get(),
+                                                 .errors = err.get(),
+                                                 .keep_signal_mask = true}));
+  ASSIGN_OR_RETURN(const auto status, process.wait());
+  ASSIGN_OR_RETURN(const auto printed, printed_to(out));
+  ASSIGN_OR_RETURN(const auto errors, printed_to(err));
+  LvmOutcome outcome = outcome_of(status, printed, errors);
   log_warnings(command, outcome);
   return outcome;
 }

@@ -17,9 +17,8 @@ std::string LvmOutcome::explanation() const {
 
 Result<std::unique_ptr<LvmRunner>> open_runner(std::vector<std::string> command_prefix) {
   if (!command_prefix.empty()) return std::make_unique<LvmProgram>(std::move(command_prefix));
-  auto session = LvmSession::open();
-  if (!session) return std::unexpected(session.error());
-  return std::move(*session);
+  ASSIGN_OR_RETURN(auto session, LvmSession::open());
+  return session;
 }
 
 LvmCommand with_settings(const LvmCommand& command) {

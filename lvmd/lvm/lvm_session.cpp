@@ -53,7 +53,7 @@ class ProcessAttributes {
 
 Result<std::unique_ptr<LvmSession>> LvmSession::open() {
   std::unique_ptr<LvmSession> session{new LvmSession};
-  if (auto opened = session->open_library(); !opened) return std::unexpected(opened.error());
+  RETURN_IF_ERROR(session->open_library());
   return session;
 }
 
@@ -80,8 +80,7 @@ Result<LvmOutcome> LvmSession::run(const LvmCommand& command) {
   if (!command.is_wiped_by_caller()) return run_as_given(command);
   if (ioctl_override_ == Override::kUnknown) {
     // This command asks device-mapper for its version, and changes nothing.
-    if (auto asked = run_as_given(LvmCommand{"version"}.only_devices(command.devices())); !asked)
-      return asked;
+    RETURN_IF_ERROR(run_as_given(LvmCommand{"version"}.only_devices(command.devices())));
     if (ioctl_override_ == Override::kUnknown) distrust_ioctl_override();
   }
   if (ioctl_override_ == Override::kMisses) return run_as_given(LvmCommand{command}.wiped_by_lvm());
@@ -95,17 +94,15 @@ Result<LvmOutcome> LvmSession::run(const LvmCommand& command) {
 }
 
 Result<LvmOutcome> LvmSession::run_as_given(const LvmCommand& command) {
-  const auto line = with_settings(command).line();
-  if (!line) return std::unexpected(line.error());
+  ASSIGN_OR_RETURN(const auto line, with_settings(command).line());
 
   const ProcessAttributes restored;
-  if (handle_ == nullptr)
-    if (auto opened = open_library(); !opened) return std::unexpected(opened.error());
+  if (handle_ == nullptr) RETURN_IF_ERROR(open_library());
   const unsigned calls = ioctl_counts().device_mapper_calls;
   const OnlyDevicesFound search{command.devices()};
   LvmOutcome outcome;
   collecting = &outcome;
-  outcome.exit_code = to_exit_code(lvm2_run(handle_, line->c_str()));
+  outcome.exit_code = to_exit_code(lvm2_run(handle_, line.c_str()));
   collecting = nullptr;
   if (ioctl_override_ == Override::kUnknown && ioctl_counts().device_mapper_calls != calls)
     ioctl_override_ = Override::kWorks;

@@ -39,13 +39,11 @@ Result<LvmOutcome> run_with_retry(LvmRunner& lvm, const LvmCommand& command,
   for (auto pause = kFirstPause;; pause = std::min(pause * 2, kLongestPause)) {
     // Queried before the command too: the holder may release the lock between the command's failure
     // and the second query.
-    const auto before = lock_holder(volume_group, locking_dir);
-    if (!before) return std::unexpected(before.error());
+    ASSIGN_OR_RETURN(const auto before, lock_holder(volume_group, locking_dir));
     auto outcome = lvm.run(command);
     if (!outcome || outcome->succeeded()) return outcome;
-    const auto after = lock_holder(volume_group, locking_dir);
-    if (!after) return std::unexpected(after.error());
-    const std::optional<LockHolder>& holder = *after ? *after : *before;
+    ASSIGN_OR_RETURN(const auto after, lock_holder(volume_group, locking_dir));
+    const std::optional<LockHolder>& holder = after ? after : before;
     const bool is_over = std::chrono::steady_clock::now() + pause > deadline;
     // A program such as lvs may have held the lock only while the command ran. Then neither query
     // finds a holder, and only LVM's messages report the lock.

@@ -39,7 +39,7 @@ class Parser {
       return fail(Code::kUnimplemented, "the metadata text is larger than 4 GiB");
     // LVM writes none, and a string could contain one.
     if (text_.contains('\0')) return fail(Code::kUnimplemented, "the metadata text contains a NUL");
-    if (auto read = entries(0, 0); !read) return std::unexpected(std::move(read.error()));
+    RETURN_IF_ERROR(entries(0, 0));
     if (nodes_.size() == 1) return fail(Code::kUnimplemented, "the metadata text is empty");
     return std::move(nodes_);
   }
@@ -88,9 +88,7 @@ class Parser {
       const char what = next();
       if (what != '=' && what != '{') return wrong();
       ++at_;
-      if (auto read = what == '=' ? value(section, last, key) : child(section, last, key, depth);
-          !read)
-        return read;
+      RETURN_IF_ERROR(what == '=' ? value(section, last, key) : child(section, last, key, depth));
     }
   }
 
@@ -110,7 +108,7 @@ class Parser {
     }
     for (std::uint32_t element = 0;;) {
       next();
-      if (auto read = scalar(list, element, {}); !read) return read;
+      RETURN_IF_ERROR(scalar(list, element, {}));
       const char c = next();
       if (c != ',' && c != ']') return wrong();
       ++at_;
@@ -271,9 +269,8 @@ std::vector<std::pair<std::string_view, ConfigSection>> ConfigSection::sections(
 }
 
 Result<ConfigTree> ConfigTree::parse(const std::string& text) {
-  auto nodes = Parser{text}.parse();
-  if (!nodes) return std::unexpected(std::move(nodes.error()));
-  return ConfigTree{*std::move(nodes)};
+  ASSIGN_OR_RETURN(auto nodes, Parser{text}.parse());
+  return ConfigTree{std::move(nodes)};
 }
 
 }  // namespace lvmd::metadata

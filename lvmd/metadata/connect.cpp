@@ -60,8 +60,7 @@ class Connector {
   Status follow(ParsedLv& each) const {
     LvMetadata& lv = each.lv;
     for (const Segment& segment : each.segments)
-      for (const Reference& reference : segment.references)
-        if (auto applied = apply(reference, lv); !applied) return applied;
+      for (const Reference& reference : segment.references) RETURN_IF_ERROR(apply(reference, lv));
     if (lv.kind == LvKind::kThin && find(lv.pool)->kind != LvKind::kThinPool)
       return dangling(lv, lv.pool);
     return {};
@@ -126,7 +125,7 @@ class Connector {
 }  // namespace
 
 Status connect(std::vector<ParsedLv> parsed, VolumeGroupMetadata& group) {
-  if (auto connected = Connector{parsed, group}.connect(); !connected) return connected;
+  RETURN_IF_ERROR(Connector{parsed, group}.connect());
   std::vector<std::size_t> order;
   for (std::size_t i = 0; i < parsed.size(); ++i)
     if (parsed[i].lv.kind != LvKind::kSnapshotPair) order.push_back(i);

@@ -11,11 +11,10 @@ namespace lvmd::metadata {
 namespace {
 
 Result<ScannedDevice> scan_device(const DeviceFile& device, const std::string& path, Scan& scan) {
-  auto label = read_label(device);
-  if (!label) return std::unexpected(label.error());
+  ASSIGN_OR_RETURN(auto label, read_label(device));
   ScannedDevice result{
-      .path = path, .identity = device.identity(), .pv_id = std::move(label->pv_id), .areas = {}};
-  for (const DiskRange& range : label->metadata_areas) {
+      .path = path, .identity = device.identity(), .pv_id = std::move(label.pv_id), .areas = {}};
+  for (const DiskRange& range : label.metadata_areas) {
     const auto header = read_mda_header(device, range);
     ScannedArea area{.range = range, .header = std::nullopt};
     if (header) {

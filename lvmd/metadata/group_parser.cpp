@@ -29,7 +29,7 @@ Result<ConfigSection> find_group(const ConfigTree& tree, const std::string& name
   FieldReader read;
   const auto contents = read.take(root.text("contents"));
   const auto version = read.take(root.number("version"));
-  if (auto complete = read.finish(); !complete) return std::unexpected(complete.error());
+  RETURN_IF_ERROR(read.finish());
   if (contents != "Text Format Volume Group" || version != 1)
     return fail(Code::kUnimplemented, "the metadata text is \"{}\", version {}", contents, version);
   for (const auto& [key, section] : root.sections())
@@ -40,29 +40,25 @@ Result<ConfigSection> find_group(const ConfigTree& tree, const std::string& name
 // LVM's rules for access to a group: lvmsystemid(7), lvmlockd(8), vgexport(8).
 Status check_access(const ConfigSection& group, const std::string& name,
                     std::string_view accepted_system_id) {
-  const auto status = parse_flags(group, "status", kGroupStatus);
-  if (!status) return std::unexpected(status.error());
-  if (const auto flags = parse_flags(group, "flags", kGroupFlags); !flags)
-    return std::unexpected(flags.error());
-  if (has(*status, "EXPORTED"))
+  ASSIGN_OR_RETURN(const auto status, parse_flags(group, "status", kGroupStatus));
+  RETURN_IF_ERROR(parse_flags(group, "flags", kGroupFlags));
+  if (has(status, "EXPORTED"))
     return fail(Code::kUnavailable,
                 "volume group {} is exported: `vgimport {}` makes it usable again", name, name);
-  const auto lock_type = group.text_or_empty("lock_type");
-  if (!lock_type) return std::unexpected(lock_type.error());
-  if (has(*status, "CLUSTERED") || has(*status, "SHARED") ||
-      (!lock_type->empty() && *lock_type != "none"))
+  ASSIGN_OR_RETURN(const auto lock_type, group.text_or_empty("lock_type"));
+  if (has(status, "CLUSTERED") || has(status, "SHARED") ||
+      (!lock_type.empty() && lock_type != "none"))
     return fail(Code::kUnavailable,
                 "volume group {} is shared between hosts (lock_type \"{}\"): lvmd manages groups "
                 "of one host only",
-                name, *lock_type);
-  const auto system_id = group.text_or_empty("system_id");
-  if (!system_id) return std::unexpected(system_id.error());
-  if (!system_id->empty() && *system_id != accepted_system_id)
+                name, lock_type);
+  ASSIGN_OR_RETURN(const auto system_id, group.text_or_empty("system_id"));
+  if (!system_id.empty() && system_id != accepted_system_id)
     return fail(
         Code::kUnavailable,
         "volume group {} belongs to a host with the LVM system ID \"{}\", which LVM does not "
         "accept on this host",
-        name, *system_id);
+        name, system_id);
   return {};
 }
 
@@ -80,11 +76,10 @@ Result<model::PhysicalVolume> parse_pv(const ConfigSection& section) {
 
 Status read_pvs(const ConfigSection& list, VolumeGroupMetadata& group, PvTable& table) {
   for (const auto& [key, section] : list.sections()) {
-    auto pv = parse_pv(section);
-    if (!pv) return std::unexpected(pv.error());
-    if (!table.add(std::string{key}, pv->size.value))
+    ASSIGN_OR_RETURN(auto pv, parse_pv(section));
+    if (!table.add(std::string{key}, pv.size.value))
       return fail(Code::kUnimplemented, "{} exists twice", section.path());
-    group.physical_volumes.push_back(*std::move(pv));
+    group.physical_volumes.push_back(std::move(pv));
   }
   return {};
 }
@@ -95,11 +90,10 @@ Result<std::vector<ParsedLv>> read_lvs(const ConfigSection& list, model::Bytes e
   const auto sections = list.sections();
   lvs.reserve(sections.size());
   for (const auto& [name, section] : sections) {
-    auto parsed = parse_lv(name, section, table);
-    if (!parsed) return std::unexpected(parsed.error());
-    if (parsed->lv.size.value > std::numeric_limits<std::uint64_t>::max() / extent_size.value)
+    ASSIGN_OR_RETURN(auto parsed, parse_lv(name, section, table));
+    if (parsed.lv.size.value > std::numeric_limits<std::uint64_t>::max() / extent_size.value)
       return fail(Code::kUnimplemented, "{} is larger than 16 EiB", section.path());
-    lvs.push_back(*std::move(parsed));
+    lvs.push_back(std::move(parsed));
   }
   return lvs;
 }
@@ -111,7 +105,7 @@ Status read_head(const ConfigSection& section, VolumeGroupMetadata& group) {
   const auto sectors = read.take(section.number("extent_size", UINT32_MAX));
   const auto policy = read.take(section.text_or_empty("allocation_policy"));
   if (!policy.empty()) group.allocation_policy = policy;
-  if (auto complete = read.finish(); !complete) return complete;
+  RETURN_IF_ERROR(read.finish());
   if (sectors == 0) return fail(Code::kUnimplemented, "{}/extent_size is 0", section.path());
   group.extent_size = {sectors * model::kSectorSize};
   return {};
@@ -126,45 +120,39 @@ bool is_text_of(std::string_view text, std::string_view name) {
 }
 
 Result<TextSummary> summarize(const ConfigTree& tree, const std::string& name) {
-  const auto section = find_group(tree, name);
-  if (!section) return std::unexpected(section.error());
+  ASSIGN_OR_RETURN(const auto section, find_group(tree, name));
   FieldReader read;
   TextSummary summary;
-  summary.id = read.take(parse_id(*section));
-  summary.seqno = read.take(section->number("seqno", UINT32_MAX));
+  summary.id = read.take(parse_id(section));
+  summary.seqno = read.take(section.number("seqno", UINT32_MAX));
   return read.finish(std::move(summary));
 }
 
 Result<VolumeGroupMetadata> parse_group(const ConfigTree& tree, const std::string& name,
                                         std::string_view accepted_system_id) {
-  const auto section = find_group(tree, name);
-  if (!section) return std::unexpected(section.error());
-  if (auto usable = check_access(*section, name, accepted_system_id); !usable)
-    return std::unexpected(usable.error());
+  ASSIGN_OR_RETURN(const auto section, find_group(tree, name));
+  RETURN_IF_ERROR(check_access(section, name, accepted_system_id));
 
   VolumeGroupMetadata group;
   group.name = name;
-  if (auto read = read_head(*section, group); !read) return std::unexpected(read.error());
+  RETURN_IF_ERROR(read_head(section, group));
   std::optional<ConfigSection> lvs;
   PvTable table;
-  for (const auto& [key, list] : section->sections()) {
+  for (const auto& [key, list] : section.sections()) {
     if (key == "logical_volumes") {
       lvs = list;
     } else if (key == "physical_volumes") {
-      if (auto read = read_pvs(list, group, table); !read) return std::unexpected(read.error());
+      RETURN_IF_ERROR(read_pvs(list, group, table));
     } else if (key != "historical_logical_volumes") {
       return fail(Code::kUnimplemented, "{} is an unknown section", list.path());
     }
   }
   // A group without volumes has no section logical_volumes.
   if (lvs) {
-    auto parsed = read_lvs(*lvs, group.extent_size, table);
-    if (!parsed) return std::unexpected(parsed.error());
-    if (auto connected = connect(*std::move(parsed), group); !connected)
-      return std::unexpected(connected.error());
+    ASSIGN_OR_RETURN(auto parsed, read_lvs(*lvs, group.extent_size, table));
+    RETURN_IF_ERROR(connect(std::move(parsed), group));
   }
-  if (auto counted = table.count_free(group.physical_volumes); !counted)
-    return std::unexpected(counted.error());
+  RETURN_IF_ERROR(table.count_free(group.physical_volumes));
   return group;
 }
 

@@ -87,21 +87,18 @@ void add_segment(const Segment& segment, LvMetadata& lv) {
 Status read_segments(const ConfigSection& section, PvTable& pvs, ParsedLv& parsed) {
   std::vector<Segment>& segments = parsed.segments;
   for (const auto& [key, child] : section.sections()) {
-    auto segment = parse_segment(child, pvs);
-    if (!segment) return std::unexpected(segment.error());
-    segments.push_back(*std::move(segment));
+    ASSIGN_OR_RETURN(auto segment, parse_segment(child, pvs));
+    segments.push_back(std::move(segment));
   }
-  const auto count = section.number("segment_count");
-  if (!count) return std::unexpected(count.error());
-  if (segments.empty() || segments.size() != *count || !are_gapless(segments))
+  ASSIGN_OR_RETURN(const auto count, section.number("segment_count"));
+  if (segments.empty() || segments.size() != count || !are_gapless(segments))
     return fail(Code::kUnimplemented, "{}: the segments do not cover the whole volume",
                 section.path());
-  const auto kind = common_kind(section, segments);
-  if (!kind) return std::unexpected(kind.error());
+  ASSIGN_OR_RETURN(const auto kind, common_kind(section, segments));
 
   LvMetadata& lv = parsed.lv;
   const Segment& first = segments.front();
-  lv.kind = *kind;
+  lv.kind = kind;
   lv.segment_type = first.type;
   lv.stripes = first.stripes;
   lv.pool = first.pool;
@@ -131,10 +128,9 @@ Result<ParsedLv> parse_lv(std::string_view name, const ConfigSection& section, P
   lv.tags = read.take(section.texts("tags"));
   std::ranges::sort(lv.tags);
   lv.allocation = allocation_letter(read.take(section.text_or_empty("allocation_policy")));
-  if (auto complete = read.finish(); !complete) return std::unexpected(complete.error());
-  if (auto flags = read_flags(section, lv); !flags) return std::unexpected(flags.error());
-  if (auto segments = read_segments(section, pvs, parsed); !segments)
-    return std::unexpected(segments.error());
+  RETURN_IF_ERROR(read.finish());
+  RETURN_IF_ERROR(read_flags(section, lv));
+  RETURN_IF_ERROR(read_segments(section, pvs, parsed));
   return parsed;
 }
 

@@ -7,15 +7,13 @@
 namespace lvmd::metadata {
 
 Result<PvLabel> read_label(const DeviceFile& device) {
-  const auto head = device.read(0, kLabelScanSize);
-  if (!head) return std::unexpected(head.error());
-  return parse_label(*head);
+  ASSIGN_OR_RETURN(const auto head, device.read(0, kLabelScanSize));
+  return parse_label(head);
 }
 
 Result<MdaHeader> read_mda_header(const DeviceFile& device, const DiskRange& area) {
-  const auto sector = device.read(area.offset, kMdaHeaderSize);
-  if (!sector) return std::unexpected(sector.error());
-  return parse_mda_header(*sector, area.offset);
+  ASSIGN_OR_RETURN(const auto sector, device.read(area.offset, kMdaHeaderSize));
+  return parse_mda_header(sector, area.offset);
 }
 
 Result<std::string> read_text(const DeviceFile& device, const DiskRange& area,
@@ -26,9 +24,8 @@ Result<std::string> read_text(const DeviceFile& device, const DiskRange& area,
   auto result = device.read(area.offset + text.offset, before_end);
   if (!result) return result;
   if (const std::uint64_t rest = text.size - before_end; rest > 0) {
-    const auto wrapped = device.read(area.offset + kMdaHeaderSize, rest);
-    if (!wrapped) return wrapped;
-    *result += *wrapped;
+    ASSIGN_OR_RETURN(const auto wrapped, device.read(area.offset + kMdaHeaderSize, rest));
+    *result += wrapped;
   }
   if (crc(*result) != text.checksum)
     return fail(Code::kUnavailable, "metadata area at {}: its text has a wrong checksum",

@@ -63,24 +63,21 @@ Result<MetadataPtr> MetadataReader::decide(const Reading& reading, std::string_v
   for (std::size_t i = 0; i < reading.texts.size(); ++i) {
     auto tree = ConfigTree::parse(reading.texts[i]);
     ++parse_count_;
-    if (!tree) return std::unexpected(tree.error());
-    auto summary = summarize(*tree, vg_name_);
-    if (!summary) return std::unexpected(summary.error());
-    if (newest && summary->id != newest_summary.id)
+    RETURN_IF_ERROR(tree);
+    ASSIGN_OR_RETURN(auto summary, summarize(*tree, vg_name_));
+    if (newest && summary.id != newest_summary.id)
       return fail(Code::kUnavailable,
                   "two volume groups are named {} (ids {} and {}): rename one with vgrename",
-                  vg_name_, newest_summary.id, summary->id);
-    if (newest && summary->seqno <= newest_summary.seqno) continue;
+                  vg_name_, newest_summary.id, summary.id);
+    if (newest && summary.seqno <= newest_summary.seqno) continue;
     newest = *std::move(tree);
-    newest_summary = *std::move(summary);
+    newest_summary = std::move(summary);
     newest_ = reading.keys[i];
   }
-  auto group = parse_group(*newest, vg_name_, system_id);
-  if (!group) return std::unexpected(group.error());
-  if (auto attached = attach_devices(*group, reading.scan); !attached)
-    return std::unexpected(attached.error());
-  if (auto marked = mark_partial(*group); !marked) return std::unexpected(marked.error());
-  return std::make_shared<const VolumeGroupMetadata>(*std::move(group));
+  ASSIGN_OR_RETURN(auto group, parse_group(*newest, vg_name_, system_id));
+  RETURN_IF_ERROR(attach_devices(group, reading.scan));
+  RETURN_IF_ERROR(mark_partial(group));
+  return std::make_shared<const VolumeGroupMetadata>(std::move(group));
 }
 
 Result<MetadataPtr> MetadataReader::read(std::span<const std::string> devices,

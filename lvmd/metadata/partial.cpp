@@ -29,7 +29,7 @@ class Visitor {
     for (const std::string& name : lv.needs) {
       const LvMetadata& other = *group_.find(name);
       const auto place = static_cast<std::size_t>(&other - group_.logical_volumes.data());
-      if (auto visited = visit(place, depth + 1); !visited) return visited;
+      RETURN_IF_ERROR(visit(place, depth + 1));
     }
     lv.partial = lv.partial || std::ranges::any_of(lv.needs, [this](const std::string& name) {
                    const LvMetadata& other = *group_.find(name);
@@ -54,8 +54,7 @@ Status mark_partial(VolumeGroupMetadata& group) {
   // Without a missing PV, no volume is partial.
   if (std::ranges::none_of(group.physical_volumes, &model::PhysicalVolume::missing)) return {};
   Visitor visitor{group};
-  for (const std::size_t index : group.text_order)
-    if (auto visited = visitor.visit(index, 0); !visited) return visited;
+  for (const std::size_t index : group.text_order) RETURN_IF_ERROR(visitor.visit(index, 0));
   return {};
 }
 

@@ -27,7 +27,7 @@ Status read_thin_pool(const ConfigSection& section, PvTable& /*pvs*/, Segment& s
   segment.zeroes_blocks = read.take(section.number_or("zero_new_blocks", 0)) != 0;
   segment.has_messages = std::ranges::any_of(
       section.sections(), [](const auto& child) { return child.first.starts_with("message"); });
-  if (auto complete = read.finish(); !complete) return complete;
+  RETURN_IF_ERROR(read.finish());
   return read_parts(section, "pool", LvMark::kThinPoolData, LvMark::kThinPoolMetadata, segment);
 }
 

@@ -22,7 +22,7 @@ Status read_raid(const ConfigSection& section, PvTable& /*pvs*/, Segment& segmen
   const char* const list_key = section.has("raid0_lvs") ? "raid0_lvs" : "raids";
   auto names = read.take(section.texts(list_key));
   const auto reshape = read.take(section.number_or("reshape_count", 0));
-  if (auto complete = read.finish(); !complete) return complete;
+  RETURN_IF_ERROR(read.finish());
   segment.kind = LvKind::kRaid;
   for (std::string& name : names) {
     // LVM distinguishes them by name, too.

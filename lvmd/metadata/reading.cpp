@@ -17,9 +17,8 @@ namespace {
 constexpr int kMaxAttempts = 8;
 
 Result<std::string> read_area_text(const ScannedDevice& device, const ScannedArea& area) {
-  const auto file = DeviceFile::open(device.path);
-  if (!file) return std::unexpected(file.error());
-  return read_text(*file, area.range, *area.header);
+  ASSIGN_OR_RETURN(const auto file, DeviceFile::open(device.path));
+  return read_text(file, area.range, *area.header);
 }
 
 }  // namespace

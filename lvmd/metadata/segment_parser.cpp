@@ -73,18 +73,17 @@ Result<Segment> parse_segment(const ConfigSection& section, PvTable& pvs) {
   const auto text = fields.take(section.text("type"));
   segment.start = fields.take(section.number("start_extent", kMaxExtents));
   segment.extents = fields.take(section.number("extent_count", kMaxExtents));
-  if (auto complete = fields.finish(); !complete) return std::unexpected(complete.error());
+  RETURN_IF_ERROR(fields.finish());
   if (segment.extents == 0) return fail(Code::kUnimplemented, "{} is empty", section.path());
 
   std::string_view type = text;
-  if (auto read = read_type_flags(section, type, segment.marks); !read)
-    return std::unexpected(read.error());
+  RETURN_IF_ERROR(read_type_flags(section, type, segment.marks));
   const auto* const known = std::ranges::find(kTypes, type, &SegmentType::name);
   if (known == kTypes.end())
     return fail(Code::kUnimplemented, "{}: lvmd cannot read the segment type {} from metadata",
                 section.path(), type);
   segment.type = type;
-  if (auto read = known->read(section, pvs, segment); !read) return std::unexpected(read.error());
+  RETURN_IF_ERROR(known->read(section, pvs, segment));
   return segment;
 }
 

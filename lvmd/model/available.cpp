@@ -100,25 +100,23 @@ Status check_pool_space(const VolumeGroup& group, const ThinPoolTarget& pool) {
         .because(reason::kNotEnoughSpace)
         .with(key::kPool, pool.name)
         .with(key::kAvailable, 0);
-  if (auto low = check_mark("data", name, found->usage->data_percent, pool.data_high_water_percent);
-      !low)
-    return low;
+  RETURN_IF_ERROR(
+      check_mark("data", name, found->usage->data_percent, pool.data_high_water_percent));
   return check_mark("metadata", name, found->usage->metadata_percent,
                     pool.metadata_high_water_percent);
 }
 
 Result<Bytes> provisionable(const VolumeGroup& group, const ThinPoolTarget& pool) {
-  const auto found = find_thin_pool(group, pool);
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, find_thin_pool(group, pool));
   Bytes provisioned;
   for (const LogicalVolume& lv : group.logical_volumes)
     if (lv.role == LvRole::kThin && lv.pool == pool.name) provisioned = add(provisioned, lv.size);
-  return minus_floor_zero(provisioning_limit(**found, pool.overprovision_ratio), provisioned);
+  return minus_floor_zero(provisioning_limit(*found, pool.overprovision_ratio), provisioned);
 }
 
 Result<Bytes> available(const VolumeGroup& group, const DeviceClass& device_class,
                         const OptionClass* option_class) {
-  if (auto complete = check_complete(group); !complete) return std::unexpected(complete.error());
+  RETURN_IF_ERROR(check_complete(group));
   const bool has_metadata_space = check_metadata_space(group, kLeastVolumeText).has_value();
   if (!device_class.thin_pool) {
     if (!has_metadata_space) return Bytes{0};
@@ -128,12 +126,10 @@ Result<Bytes> available(const VolumeGroup& group, const DeviceClass& device_clas
     const std::uint64_t row = layout.stripes * group.extent_size.value;
     return Bytes{free.value / row * row};
   }
-  if (auto usable = check_pool_usable(group, device_class); !usable)
-    return std::unexpected(usable.error());
-  const auto free = provisionable(group, *device_class.thin_pool);
-  if (!free) return free;
+  RETURN_IF_ERROR(check_pool_usable(group, device_class));
+  ASSIGN_OR_RETURN(const auto free, provisionable(group, *device_class.thin_pool));
   if (!has_metadata_space || !check_pool_space(group, *device_class.thin_pool)) return Bytes{0};
-  return minus_floor_zero(*free, device_class.spare);
+  return minus_floor_zero(free, device_class.spare);
 }
 
 }  // namespace lvmd::model

@@ -230,12 +230,11 @@ Status add_option(CsiOptions& options, std::string_view option, std::string_view
                   std::span<const std::string> extra) {
   const std::string_view name = option_name(option);
   if (name == "context" || is_listed(name, kOtherContexts)) {
-    auto label = parse_context(option);
-    if (!label) return std::unexpected(std::move(label.error()));
+    ASSIGN_OR_RETURN(auto label, parse_context(option));
     if (name == "context")
-      options.context = std::move(*label);
+      options.context = std::move(label);
     else
-      options.file_system.push_back(fmt::format("{}=\"{}\"", name, *label));
+      options.file_system.push_back(fmt::format("{}=\"{}\"", name, label));
   } else if (option == "ro" || option == "rw") {
     options.read_only = option == "ro";
   } else if (is_listed(option, "user users owner group")) {
@@ -244,7 +243,7 @@ Status add_option(CsiOptions& options, std::string_view option, std::string_view
     if (option.starts_with("user")) apply_flag(options, "noexec");
   } else if (!is_comment(option) && !is_listed(option, kWithoutEffect) &&
              !apply_flag(options, option)) {
-    if (auto valid = check_type_option(option, fs_type, extra); !valid) return valid;
+    RETURN_IF_ERROR(check_type_option(option, fs_type, extra));
     std::erase(options.file_system, option);
     options.file_system.emplace_back(option);
   }
@@ -267,8 +266,7 @@ Result<CsiOptions> parse_csi_options(std::span<const std::string> flags, std::st
   CsiOptions options;
   for (const std::string& list : flags)
     for (const std::string_view option : split_list(list, ','))
-      if (auto valid = add_option(options, option, fs_type, extra); !valid)
-        return std::unexpected(std::move(valid.error()));
+      RETURN_IF_ERROR(add_option(options, option, fs_type, extra));
   return options;
 }
 

@@ -124,8 +124,7 @@ Failure wrong_part(std::string_view part, std::string_view value, std::string_vi
 
 Result<KubeletTarget> parse_kubelet_target(std::string_view field, std::string_view path,
                                            const KubeletRoot& root) {
-  if (auto valid = check_target_length(field, path); !valid)
-    return std::unexpected(std::move(valid.error()));
+  RETURN_IF_ERROR(check_target_length(field, path));
   if (auto target = match_any(path, root)) return *std::move(target);
   return fail(Code::kInvalidArgument,
               "{} \"{}\" must be a path of kubelet: {}; HASH is {} of 0-9 and a-f, PV the name of "

@@ -50,8 +50,7 @@ bool is_below(std::string_view path, std::string_view folder) {
 
 Result<MountPlace> check_mount_target(std::string_view field, std::string_view target,
                                       std::span<const std::string> roots) {
-  if (auto valid = check_target_length(field, target); !valid)
-    return std::unexpected(std::move(valid.error()));
+  RETURN_IF_ERROR(check_target_length(field, target));
   if (!is_plain_path(target))
     return wrong_target(field, target,
                         "must be an absolute path without empty, \".\" and \"..\" parts");

@@ -59,7 +59,7 @@ Status check_stored_name(std::string_view field, std::string_view name) {
 
 Status check_new_name(std::string_view field, std::string_view name,
                       std::string_view volume_group) {
-  if (auto valid = check_stored_name(field, name); !valid) return valid;
+  RETURN_IF_ERROR(check_stored_name(field, name));
   for (const std::string_view prefix : kReservedPrefixes)
     if (name.starts_with(prefix))
       return fail(Code::kInvalidArgument, "{} \"{}\" starts with \"{}\", which LVM reserves", field,
@@ -91,7 +91,7 @@ Status check_stored_tag(std::string_view field, std::string_view tag) {
 }
 
 Status check_tag(std::string_view field, std::string_view tag) {
-  if (auto valid = check_stored_tag(field, tag); !valid) return valid;
+  RETURN_IF_ERROR(check_stored_tag(field, tag));
   if (is_private_tag(tag))
     return fail(Code::kInvalidArgument, "{}: tag \"{}\" begins with \"{}\", which lvmd reserves",
                 field, tag, kPrivateTagPrefix);

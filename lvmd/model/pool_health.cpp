@@ -110,16 +110,12 @@ Result<const LogicalVolume*> find_usable_pool(const VolumeGroup& group,
 }
 
 Status check_pool_exists(const VolumeGroup& group, const DeviceClass& device_class) {
-  if (device_class.thin_pool)
-    if (const auto pool = find_thin_pool(group, *device_class.thin_pool); !pool)
-      return std::unexpected(pool.error());
+  if (device_class.thin_pool) RETURN_IF_ERROR(find_thin_pool(group, *device_class.thin_pool));
   return {};
 }
 
 Status check_pool_usable(const VolumeGroup& group, const DeviceClass& device_class) {
-  if (device_class.thin_pool)
-    if (const auto pool = find_usable_pool(group, *device_class.thin_pool); !pool)
-      return std::unexpected(pool.error());
+  if (device_class.thin_pool) RETURN_IF_ERROR(find_usable_pool(group, *device_class.thin_pool));
   return {};
 }
 

@@ -36,7 +36,7 @@ Status check_snapshot_class(const DeviceClass& device_class) {
 Result<std::vector<std::string>> distinct_tags(const std::vector<std::string>& tags) {
   std::vector<std::string> distinct;
   for (const std::string& tag : tags) {
-    if (auto valid = check_caller_tag("tags", tag); !valid) return std::unexpected(valid.error());
+    RETURN_IF_ERROR(check_caller_tag("tags", tag));
     if (std::ranges::find(distinct, tag) == distinct.end()) distinct.push_back(tag);
     if (distinct.size() > kMaxTags)
       return fail(Code::kInvalidArgument, "tags has {} tags, at most {} fit into one LVM command",
@@ -72,7 +72,7 @@ Status check_size(std::int64_t size) {
 }
 
 Status check_create_size(const DeviceClass& device_class, std::int64_t size) {
-  if (auto valid = check_size(size); !valid) return valid;
+  RETURN_IF_ERROR(check_size(size));
   if (size == 0)
     return wrong_size(size,
                       fail(Code::kInvalidArgument, "size_bytes is 0, a new volume needs a size"));

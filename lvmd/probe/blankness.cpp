@@ -23,15 +23,13 @@ Result<std::optional<NotBlank>> why_not_blank(const std::string& device_path,
     return NotBlank{.why = "it is mounted, or another program has it open exclusively",
                     .in_use = true};
   if (!fd) return fail_errno(errno, fmt::format("open {}", device_path));
-  const auto found = leading_signatures(device_path);
-  if (!found) return std::unexpected(found.error());
-  if (!found->empty())
-    return NotBlank{.why = fmt::format("it has the signature {} at {}", found->front().type,
-                                       found->front().offset)};
-  const auto start = read_at(fd.get(), 0, may_hold_old_data ? 4096 : kBlankStart,
-                             fmt::format("read {}", device_path));
-  if (!start) return std::unexpected(start.error());
-  if (!std::ranges::all_of(*start, [](char c) { return c == '\0'; }))
+  ASSIGN_OR_RETURN(const auto found, leading_signatures(device_path));
+  if (!found.empty())
+    return NotBlank{.why = fmt::format("it has the signature {} at {}", found.front().type,
+                                       found.front().offset)};
+  ASSIGN_OR_RETURN(const auto start, read_at(fd.get(), 0, may_hold_old_data ? 4096 : kBlankStart,
+                                             fmt::format("read {}", device_path)));
+  if (!std::ranges::all_of(start, [](char c) { return c == '\0'; }))
     return NotBlank{.why = "its first MiB is not all zeros"};
   return std::nullopt;
 }
@@ -52,18 +50,18 @@ Result<std::string> find_backup_superblock(int fd, const std::string& path) {
   for (const auto& [type, offset, magic] :
        {Copy{"ext4", (8U << 20U) + 1024 + 0x36, kExt4}, Copy{"ext4", (128U << 20U) + 0x36, kExt4},
         Copy{"btrfs", (64U << 20U) + 0x40, "_BHRfS_M"}, Copy{"xfs", size / 4, "XFSB"}}) {
-    const auto found = read_at(fd, offset, magic.size(), fmt::format("read {}", path));
-    if (!found) return std::unexpected(found.error());
-    if (*found == magic) return std::string{type};
+    ASSIGN_OR_RETURN(const auto found,
+                     read_at(fd, offset, magic.size(), fmt::format("read {}", path)));
+    if (found == magic) return std::string{type};
   }
   // A small ext4 has no second superblock, and an XFS that was expanded or aligned to stripes has
   // it elsewhere. Near the start are the root directory of ext4 (inode 2, named "."), and the free
   // space and inode trees of XFS.
   constexpr auto kRootDirectory = "\x02\0\0\0\x0c\0\x01\x02.\0\0\0\x02\0\0\0"sv;
-  const auto start = read_at(fd, 0, 16 * kBlankStart, fmt::format("read {}", path));
-  if (!start) return std::unexpected(start.error());
-  for (std::size_t at = 1024; at < start->size(); at += 1024) {
-    const std::string_view block = std::string_view{*start}.substr(at);
+  ASSIGN_OR_RETURN(const auto start,
+                   read_at(fd, 0, 16 * kBlankStart, fmt::format("read {}", path)));
+  for (std::size_t at = 1024; at < start.size(); at += 1024) {
+    const std::string_view block = std::string_view{start}.substr(at);
     if (block.starts_with(kRootDirectory)) return "ext4";
     for (const std::string_view magic : {"AB3B", "AB3C", "IAB3", "ABTB", "ABTC", "IABT", "XAGF"})
       if (block.starts_with(magic)) return "xfs";

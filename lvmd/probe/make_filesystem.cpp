@@ -59,8 +59,8 @@ Status clear(const std::string& path) {
     const UniqueFd fd{::open(path.c_str(), O_RDWR | O_EXCL | O_CLOEXEC)};
     if (!fd) return fail_errno(errno, fmt::format("open {} for writing", path));
     const off_t size = ::lseek(fd.get(), 0, SEEK_END);
-    if (auto done = zero(fd.get(), path, 0, std::min(size, kMiB)); !done) return done;
-    if (auto done = zero(fd.get(), path, std::max(size - kMiB, off_t{0}), size); !done) return done;
+    RETURN_IF_ERROR(zero(fd.get(), path, 0, std::min(size, kMiB)));
+    RETURN_IF_ERROR(zero(fd.get(), path, std::max(size - kMiB, off_t{0}), size));
   }
   return make_blank(path);
 }
@@ -80,19 +80,17 @@ Status make_filesystem(const std::string& device_path, std::string_view type,
   const auto* const kind = std::ranges::find(kKinds, type, &Kind::type);
   if (kind == kKinds.end())
     return fail(Code::kInvalidArgument, "lvmd cannot create a file system of type \"{}\"", type);
-  const auto size = size_of(device_path);
-  if (!size) return std::unexpected(size.error());
-  if (*size < kind->least_size)
+  ASSIGN_OR_RETURN(const auto size, size_of(device_path));
+  if (size < kind->least_size)
     return fail(Code::kFailedPrecondition,
                 "{} has {} MiB, but {} needs at least {} MiB: grow the volume", device_path,
-                *size / kMiB, type, kind->least_size / kMiB);
+                size / kMiB, type, kind->least_size / kMiB);
 
   const std::vector<std::string> program = command(device_path, type, uuid);
-  const auto done = run_program(program);
-  if (!done) return std::unexpected(done.error());
-  if (done->status.succeeded()) return {};
+  ASSIGN_OR_RETURN(const auto done, run_program(program));
+  if (done.status.succeeded()) return {};
   Error failed = make_error(Code::kInternal, "{} on {} {}: {}", program.front(), device_path,
-                            describe(done->status), done->output);
+                            describe(done.status), done.output);
   if (auto cleared = clear(device_path); !cleared) failed.rollback = cleared.error().message;
   return std::unexpected(std::move(failed));
 }

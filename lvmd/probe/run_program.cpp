@@ -38,9 +38,8 @@ Result<ProgramResult> run_program(const std::vector<std::string>& arguments) {
   if (!process)
     return fail(Code::kFailedPrecondition, "{}: install the package that contains it",
                 process.error().message);
-  const auto status = process->wait();
-  if (!status) return std::unexpected(status.error());
-  return ProgramResult{.status = *status, .output = last_output(output.get())};
+  ASSIGN_OR_RETURN(const auto status, process->wait());
+  return ProgramResult{.status = status, .output = last_output(output.get())};
 }
 
 }  // namespace lvmd::probe

@@ -77,7 +77,7 @@ Status for_each_signature(blkid_probe probe, const std::string& path, Visit visi
     const int found = blkid_do_probe(probe);
     if (found == kNothingFound) return {};
     if (found != kFound) return fail(Code::kInternal, "{}: libblkid cannot read the device", path);
-    if (auto visited = visit(found_signature(probe)); !visited) return visited;
+    RETURN_IF_ERROR(visit(found_signature(probe)));
   }
   return fail(Code::kInternal,
               "{} still has signatures after {} were found: another program writes to it", path,
@@ -85,14 +85,13 @@ Status for_each_signature(blkid_probe probe, const std::string& path, Visit visi
 }
 
 Result<std::vector<Signature>> find_all(int fd, const std::string& path) {
-  auto probe = make_probe(fd, path);
-  if (!probe) return std::unexpected(probe.error());
+  ASSIGN_OR_RETURN(auto probe, make_probe(fd, path));
   std::vector<Signature> result;
-  auto done = for_each_signature(probe->get(), path, [&result](Signature signature) -> Status {
+  auto done = for_each_signature(probe.get(), path, [&result](Signature signature) -> Status {
     result.push_back(std::move(signature));
     return {};
   });
-  if (!done) return std::unexpected(done.error());
+  RETURN_IF_ERROR(done);
   return result;
 }
 
@@ -123,27 +122,25 @@ Status make_blank(const std::string& device_path) {
     return fail(Code::kFailedPrecondition, "{} is in use, so its signatures cannot be wiped",
                 device_path);
   if (!fd) return fail_errno(errno, fmt::format("open {} for writing", device_path));
-  if (auto zeroed = zero_start(fd.get(), device_path); !zeroed) return zeroed;
-  auto probe = make_probe(fd.get(), device_path);
-  if (!probe) return std::unexpected(probe.error());
+  RETURN_IF_ERROR(zero_start(fd.get(), device_path));
+  ASSIGN_OR_RETURN(auto probe, make_probe(fd.get(), device_path));
 
   bool found = false;
   const auto wipe = [&](const Signature& signature) -> Status {
     found = true;
     // Overwrites the magic number. The next step looks for the same format again.
-    if (blkid_do_wipe(probe->get(), 0) == 0) return {};
+    if (blkid_do_wipe(probe.get(), 0) == 0) return {};
     return fail(Code::kInternal, "{}: cannot overwrite the signature {} at {}", device_path,
                 signature.type, signature.offset);
   };
-  if (auto done = for_each_signature(probe->get(), device_path, wipe); !done) return done;
+  RETURN_IF_ERROR(for_each_signature(probe.get(), device_path, wipe));
   if (::fsync(fd.get()) != 0) return fail_errno(errno, fmt::format("flush {}", device_path));
 
   if (!found) return {};
-  const auto left = find_all(fd.get(), device_path);
-  if (!left) return std::unexpected(left.error());
-  if (!left->empty())
+  ASSIGN_OR_RETURN(const auto left, find_all(fd.get(), device_path));
+  if (!left.empty())
     return fail(Code::kInternal, "{} still has the signature {} at {} after wiping", device_path,
-                left->front().type, left->front().offset);
+                left.front().type, left.front().offset);
   return {};
 }
 

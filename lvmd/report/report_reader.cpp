@@ -172,23 +172,19 @@ Result<std::map<std::string, std::map<std::uint64_t, model::Extents>>> free_area
 Result<model::VolumeGroup> parse_group(const json& report, const ReportRow& head) {
   auto group = parse_head(head);
   if (!group) return group;
-  const auto segments = first_segments(report);
-  if (!segments) return std::unexpected(segments.error());
-  auto free = free_areas(report);
-  if (!free) return std::unexpected(free.error());
+  ASSIGN_OR_RETURN(const auto segments, first_segments(report));
+  ASSIGN_OR_RETURN(auto free, free_areas(report));
   for (const ReportRow& row : rows(report, "pv")) {
-    auto pv = parse_pv(row);
-    if (!pv) return std::unexpected(pv.error());
-    for (const auto& [start, size] : (*free)[pv->id]) {
-      pv->free_areas.push_back(size);
-      pv->free_starts.push_back(start);
+    ASSIGN_OR_RETURN(auto pv, parse_pv(row));
+    for (const auto& [start, size] : free[pv.id]) {
+      pv.free_areas.push_back(size);
+      pv.free_starts.push_back(start);
     }
-    group->physical_volumes.push_back(*std::move(pv));
+    group->physical_volumes.push_back(std::move(pv));
   }
   for (const ReportRow& row : rows(report, "lv")) {
-    auto lv = parse_lv(row, group->name, *segments);
-    if (!lv) return std::unexpected(lv.error());
-    group->logical_volumes.push_back(*std::move(lv));
+    ASSIGN_OR_RETURN(auto lv, parse_lv(row, group->name, segments));
+    group->logical_volumes.push_back(std::move(lv));
   }
   std::ranges::sort(group->logical_volumes, {}, &model::LogicalVolume::name);
   return group;
@@ -216,9 +212,9 @@ std::vector<std::string> report_arguments(std::string_view vg_name, const std::s
 
 Result<std::string> run_report(const std::string& lvm_path, const std::string& vg_name,
                                std::chrono::milliseconds time_limit, const std::string& devices) {
-  auto printed = run_program(lvm_path, report_arguments(vg_name, devices), time_limit);
-  if (!printed) return std::unexpected(printed.error());
-  return std::move(printed->out);
+  ASSIGN_OR_RETURN(auto printed,
+                   run_program(lvm_path, report_arguments(vg_name, devices), time_limit));
+  return std::move(printed.out);
 }
 
 Result<model::VolumeGroup> parse_report(std::string_view text, std::string_view vg_name) {
@@ -228,9 +224,8 @@ Result<model::VolumeGroup> parse_report(std::string_view text, std::string_view 
     return fail(Code::kInternal, "LVM's report is not in the expected JSON format");
   for (const json& report : *reports)
     for (const ReportRow& head : rows(report, "vg")) {
-      const auto name = head.text("vg_name");
-      if (!name) return std::unexpected(name.error());
-      if (*name == vg_name) return parse_group(report, head);
+      ASSIGN_OR_RETURN(const auto name, head.text("vg_name"));
+      if (name == vg_name) return parse_group(report, head);
     }
   return fail(Code::kUnavailable, "volume group {} is not in LVM's report", vg_name);
 }

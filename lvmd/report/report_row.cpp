@@ -21,36 +21,32 @@ Result<std::string> ReportRow::text(const char* field) const {
 }
 
 Result<std::uint64_t> ReportRow::number(const char* field) const {
-  const auto value = text(field);
-  if (!value) return std::unexpected(value.error());
-  const auto number = parse_number<std::uint64_t>(*value);
-  if (!number) return bad_field(field, *value, "a whole number");
+  ASSIGN_OR_RETURN(const auto value, text(field));
+  const auto number = parse_number<std::uint64_t>(value);
+  if (!number) return bad_field(field, value, "a whole number");
   return *number;
 }
 
 Result<std::optional<double>> ReportRow::percent(const char* field) const {
-  const auto value = text(field);
-  if (!value) return std::unexpected(value.error());
-  if (value->empty()) return std::nullopt;
-  const auto number = parse_number<double>(*value);
-  if (!number) return bad_field(field, *value, "a percentage");
+  ASSIGN_OR_RETURN(const auto value, text(field));
+  if (value.empty()) return std::nullopt;
+  const auto number = parse_number<double>(value);
+  if (!number) return bad_field(field, value, "a percentage");
   return number;
 }
 
 Result<std::optional<std::uint32_t>> ReportRow::device_number(const char* field) const {
-  const auto value = text(field);
-  if (!value) return std::unexpected(value.error());
-  if (value->empty() || *value == "-1") return std::nullopt;
-  const auto number = parse_number<std::uint32_t>(*value);
-  if (!number) return bad_field(field, *value, "a device number");
+  ASSIGN_OR_RETURN(const auto value, text(field));
+  if (value.empty() || value == "-1") return std::nullopt;
+  const auto number = parse_number<std::uint32_t>(value);
+  if (!number) return bad_field(field, value, "a device number");
   return number;
 }
 
 Result<std::vector<std::string>> ReportRow::list(const char* field) const {
-  const auto value = text(field);
-  if (!value) return std::unexpected(value.error());
+  ASSIGN_OR_RETURN(const auto value, text(field));
   std::vector<std::string> result;
-  for (std::string_view rest = *value; !rest.empty();) {
+  for (std::string_view rest = value; !rest.empty();) {
     const std::size_t comma = rest.find(',');
     result.emplace_back(rest.substr(0, comma));
     rest.remove_prefix(comma == std::string_view::npos ? rest.size() : comma + 1);
@@ -59,11 +55,10 @@ Result<std::vector<std::string>> ReportRow::list(const char* field) const {
 }
 
 Result<std::string> ReportRow::id(const char* field) const {
-  auto value = text(field);
-  if (!value) return value;
-  std::string id = *value;
+  ASSIGN_OR_RETURN(auto value, text(field));
+  std::string id = value;
   std::erase(id, '-');
-  if (id.size() != 32) return bad_field(field, *value, "an LVM UUID");
+  if (id.size() != 32) return bad_field(field, value, "an LVM UUID");
   return id;
 }
 

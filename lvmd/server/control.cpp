@@ -16,10 +16,9 @@ Result<ipc::Channel> take_channel(SupervisorFrame& frame) {
 }
 
 Result<Setup> receive_setup(ipc::Channel& control) {
-  auto received = control.receive<internal::ControlFrame>();
-  if (!received) return std::unexpected(received.error());
-  if (!*received) return fail(Code::kUnavailable, "the supervisor closed the control channel");
-  SupervisorFrame& frame = **received;
+  ASSIGN_OR_RETURN(auto received, control.receive<internal::ControlFrame>());
+  if (!received) return fail(Code::kUnavailable, "the supervisor closed the control channel");
+  SupervisorFrame& frame = *received;
   if (!frame.message.has_server())
     return fail(Code::kInvalidArgument, "the first frame is not a server's setup");
   ipc::require_version(frame.message.server().version());
@@ -67,8 +66,7 @@ Status Control::answer_ping(const internal::Ping& ping) {
 }
 
 Status Control::reconfigure(const internal::Configuration& configuration) {
-  for (const auto& module : modules_)
-    if (auto done = module->reconfigure(configuration); !done) return done;
+  for (const auto& module : modules_) RETURN_IF_ERROR(module->reconfigure(configuration));
   internal::ChildEvent event;
   event.mutable_configured()->set_generation(configuration.generation());
   return host_.send(event);
@@ -109,9 +107,8 @@ Status Control::handle(SupervisorFrame frame) {
     return {};
   }
   for (const auto& module : modules_) {
-    const auto handled = module->handle(frame);
-    if (!handled) return std::unexpected(handled.error());
-    if (*handled) return {};
+    ASSIGN_OR_RETURN(const auto handled, module->handle(frame));
+    if (handled) return {};
   }
   return fail(Code::kInvalidArgument, "frame {} is not for a running server",
               static_cast<int>(message.frame_case()));

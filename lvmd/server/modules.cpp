@@ -12,7 +12,7 @@ namespace lvmd::server {
 
 Result<Modules> make_modules(Host& host, const internal::ServerSetup& setup) {
   auto volumes = volumes::make_server_module(host, setup);
-  if (!volumes) return std::unexpected(volumes.error());
+  RETURN_IF_ERROR(volumes);
   volumes::Backend& backend = (*volumes)->backend();
   HealthSource& health = (*volumes)->health();
   std::vector<std::unique_ptr<Module>> modules;

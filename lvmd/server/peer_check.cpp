@@ -30,12 +30,11 @@ Result<PeerCredentials> peer_credentials(int socket) {
   socklen_t size = sizeof credentials;
   if (::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &credentials, &size) != 0)
     return fail_errno(errno, "SO_PEERCRED of a connection");
-  auto groups = peer_groups(socket);
-  if (!groups) return std::unexpected(groups.error());
+  ASSIGN_OR_RETURN(auto groups, peer_groups(socket));
   return PeerCredentials{.pid = credentials.pid,
                          .uid = credentials.uid,
                          .gid = credentials.gid,
-                         .groups = std::move(*groups)};
+                         .groups = std::move(groups)};
 }
 
 bool may_connect(const PeerCredentials& peer, std::span<const gid_t> allowed) {

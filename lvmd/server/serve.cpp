@@ -121,15 +121,12 @@ class Frontend {
     const auto& descriptions = setup.message.listening_sockets();
     // All endpoints start before the first connection is accepted.
     for (const internal::ListeningSocket& description : descriptions)
-      if (const auto kind = kind_of(description.kind()))
-        if (auto started = start(*kind); !started) return started;
+      if (const auto kind = kind_of(description.kind())) RETURN_IF_ERROR(start(*kind));
     if (!endpoints_.contains(SocketKind::kFull))
       return fail(Code::kInvalidArgument, "the server's setup has no full socket");
     for (int i = 0; i < descriptions.size(); ++i)
-      if (auto opened =
-              accept(descriptions[i], std::move(setup.sockets[static_cast<std::size_t>(i)]));
-          !opened)
-        return opened;
+      RETURN_IF_ERROR(
+          accept(descriptions[i], std::move(setup.sockets[static_cast<std::size_t>(i)])));
     return {};
   }
 
@@ -146,9 +143,8 @@ class Frontend {
     std::vector<grpc::Service*> services{&health_service_};
     for (const auto& module : modules_)
       std::ranges::copy(module->services(kind), std::back_inserter(services));
-    auto endpoint = GrpcEndpoint::start(services, limits_of(kind).request_bytes);
-    if (!endpoint) return std::unexpected(endpoint.error());
-    if (!endpoints_.emplace(kind, std::move(*endpoint)).second)
+    ASSIGN_OR_RETURN(auto endpoint, GrpcEndpoint::start(services, limits_of(kind).request_bytes));
+    if (!endpoints_.emplace(kind, std::move(endpoint)).second)
       return fail(Code::kInvalidArgument, "the server's setup has two sockets of one kind");
     return {};
   }
@@ -160,18 +156,19 @@ class Frontend {
     if (!kind)
       return fail(Code::kInvalidArgument, "the server's setup has a socket of unknown kind");
     GrpcEndpoint& endpoint = *endpoints_.at(*kind);
-    auto acceptor = ConnectionAcceptor::open(
-        std::move(socket), description.path(),
-        {description.group_ids().begin(), description.group_ids().end()}, peers_, host_.metrics(),
-        [this, &endpoint,
-         limit = IncompleteRequests::Limit{.path = description.path(),
-                                           .bytes = limits_of(*kind).incomplete_bytes}](
-            UniqueFd connection) {
-          incomplete_requests_.begin(connection.get(), limit);
-          endpoint.add(std::move(connection));
-        });
-    if (!acceptor) return std::unexpected(acceptor.error());
-    acceptors_.push_back(std::move(*acceptor));
+    ASSIGN_OR_RETURN(auto acceptor,
+                     ConnectionAcceptor::open(
+                         std::move(socket), description.path(),
+                         {description.group_ids().begin(), description.group_ids().end()}, peers_,
+                         host_.metrics(),
+                         [this, &endpoint,
+                          limit = IncompleteRequests::Limit{
+                              .path = description.path(),
+                              .bytes = limits_of(*kind).incomplete_bytes}](UniqueFd connection) {
+                           incomplete_requests_.begin(connection.get(), limit);
+                           endpoint.add(std::move(connection));
+                         }));
+    acceptors_.push_back(std::move(acceptor));
     return {};
   }
 
@@ -189,12 +186,12 @@ class Frontend {
   }
 
   [[nodiscard]] Status open_metrics(UniqueFd socket) {
-    auto endpoint = http::Endpoint::open(
-        std::move(socket),
-        {{"/metrics",
-          [this] { return http::Page{.text = metrics_text(), .type = http::kMetricsText}; }}});
-    if (!endpoint) return std::unexpected(endpoint.error());
-    metrics_ = std::move(*endpoint);
+    ASSIGN_OR_RETURN(metrics_,
+                     http::Endpoint::open(std::move(socket), {{"/metrics", [this] {
+                                                                 return http::Page{
+                                                                     .text = metrics_text(),
+                                                                     .type = http::kMetricsText};
+                                                               }}}));
     return {};
   }
 
@@ -241,19 +238,16 @@ void wait_until(Control& control, Control::Order order, std::chrono::millisecond
 }  // namespace
 
 Status serve(ipc::Channel& control, MakeModules make_modules) {
-  auto setup = receive_setup(control);
-  if (!setup) return std::unexpected(setup.error());
+  ASSIGN_OR_RETURN(auto setup, receive_setup(control));
   PeerTable peers = make_peer_table();
   Host host{control, peers};
-  for (const internal::Restarts& child : setup->message.restarts())
+  for (const internal::Restarts& child : setup.message.restarts())
     host.metrics().set_restarts(child.child(), child.count());
-  auto modules = make_modules(host, setup->message);
-  if (!modules) return std::unexpected(modules.error());
-  Frontend frontend{host, peers, *modules};
-  Control orders{control, host, *modules};
-  for (const auto& module : *modules)
-    if (auto started = module->start(); !started) return started;
-  if (auto opened = frontend.open(std::move(*setup)); !opened) return opened;
+  ASSIGN_OR_RETURN(auto modules, make_modules(host, setup.message));
+  Frontend frontend{host, peers, modules};
+  Control orders{control, host, modules};
+  for (const auto& module : modules) RETURN_IF_ERROR(module->start());
+  RETURN_IF_ERROR(frontend.open(std::move(setup)));
   // From here on callers may connect. If the frame can't be sent, the supervisor has ended, and
   // Order::kLeave follows.
   if (send_ready(host)) log::info("serving");
@@ -264,12 +258,12 @@ Status serve(ipc::Channel& control, MakeModules make_modules) {
   frontend.refuse_new();
   const Error stopping =
       make_error(Code::kUnavailable, "lvmd is stopping").because(reason::kStopping);
-  for (const auto& module : *modules) module->stop(stopping);
+  for (const auto& module : modules) module->stop(stopping);
   wait_until(orders, Control::Order::kStop, 0ms,
              [&] { return host.calls().wait_until_empty(kStopInterval); });
   // Without the supervisor no process answers the calls.
   if (orders.wait(Control::Order::kStop, 0ms) == Control::Order::kLeave)
-    for (const auto& module : *modules) module->end_calls(stopping);
+    for (const auto& module : modules) module->end_calls(stopping);
   static_cast<void>(host.calls().wait_until_empty(kLastAnswersLimit));
   static_cast<void>(host.streams().wait_until_empty(kLastAnswersLimit));
   leave();

@@ -266,8 +266,7 @@ Result<HiddenDevices> HiddenDevices::all_but(const std::vector<HostDevice>& devi
   const bool search = without_quotes(setting_in(configuration, "search_for_devnames")) != "none";
   const std::string text =
       devices_file_without(devices_file_of(whole(file), devices, search), paths, ids);
-  if (auto copied = hidden.copy_configuration(name, text); !copied)
-    return std::unexpected(copied.error());
+  RETURN_IF_ERROR(hidden.copy_configuration(name, text));
   // LVM would search all devices for the PV of an entry that matches none.
   hidden.settings_ = R"(devices{hints="none"}devices{search_for_devnames="none"})";
   if (!setting_in(configuration, "device_ids_refresh").empty())

@@ -37,9 +37,8 @@ Result<std::vector<std::string>> unmonitored_pools(const std::vector<std::string
   arguments.insert(arguments.end(),
                    {"lvs", "--noheadings", "-o", "lv_active,lv_name,seg_monitor", "--select",
                     "segtype=thin-pool", "--config", settings, "--nolocking", volume_group});
-  const auto printed = run_program(lvm.front(), arguments, limit);
-  if (!printed) return std::unexpected(printed.error());
-  return parse_monitoring(printed->out);
+  ASSIGN_OR_RETURN(const auto printed, run_program(lvm.front(), arguments, limit));
+  return parse_monitoring(printed.out);
 }
 
 std::vector<std::string> parse_monitoring(std::string_view printed) {

@@ -64,10 +64,9 @@ Result<std::vector<HostDevice>> VgDiscovery::find_host_devices(
       auto printed = run_lvm(as_query(volume_query(), *only), limit);
       if (!has_timed_out(printed) && (!printed || printed->out.empty())) {
         // The metadata may be on other PVs of the group.
-        const auto hidden = HiddenDevices::all_but(devices, hidden_, configuration);
-        if (!hidden) return std::unexpected(hidden.error());
-        printed =
-            run_lvm(as_query(volume_query(), hidden->settings()), limit, hidden->environment());
+        ASSIGN_OR_RETURN(const auto hidden,
+                         HiddenDevices::all_but(devices, hidden_, configuration));
+        printed = run_lvm(as_query(volume_query(), hidden.settings()), limit, hidden.environment());
       }
       if (has_timed_out(printed)) return std::unexpected(printed.error());
       if (printed)
@@ -104,23 +103,19 @@ Status VgDiscovery::refresh_settings() {
 
 Result<ProgramOutput> VgDiscovery::run_vgs(std::vector<HostDevice>& devices,
                                            std::chrono::milliseconds limit) {
-  const auto configuration = run_lvmconfig(limit);
-  if (!configuration) return std::unexpected(configuration.error());
-  auto found = find_host_devices(configuration->out, limit);
-  if (!found) return std::unexpected(found.error());
-  devices = std::move(*found);
-  const auto hidden = HiddenDevices::all_but(devices, hidden_, configuration->out);
-  if (!hidden) return std::unexpected(hidden.error());
+  ASSIGN_OR_RETURN(const auto configuration, run_lvmconfig(limit));
+  ASSIGN_OR_RETURN(devices, find_host_devices(configuration.out, limit));
+  ASSIGN_OR_RETURN(const auto hidden, HiddenDevices::all_but(devices, hidden_, configuration.out));
   std::vector<std::string> arguments = as_query(
-      {"vgs", "--noheadings", "-o", "pv_name,pv_uuid,vg_uuid,vg_systemid"}, hidden->settings());
+      {"vgs", "--noheadings", "-o", "pv_name,pv_uuid,vg_uuid,vg_systemid"}, hidden.settings());
   arguments.push_back(volume_group_);
-  auto named = run_lvm(arguments, limit, hidden->environment());
+  auto named = run_lvm(arguments, limit, hidden.environment());
   if (named || has_timed_out(named) || !remembered_) return named;
   // LVM refuses a name that two groups have. A selection comes second, because it reads all groups
   // and does not say why it skips one.
   arguments.back() = "--select";
   arguments.push_back(fmt::format(R"(vg_uuid="{}"&&vg_name="{}")", *remembered_, volume_group_));
-  auto selected = run_lvm(arguments, limit, hidden->environment());
+  auto selected = run_lvm(arguments, limit, hidden.environment());
   if (has_timed_out(selected) || (selected && !selected->out.empty())) return selected;
   return named;
 }
@@ -173,13 +168,12 @@ Result<model::VgAccess> VgDiscovery::ask(std::chrono::milliseconds limit) {
   if (failure_ && !hidden_.empty() && probe_.still_unresponsive() == hidden_)
     return std::unexpected(*failure_);
   failure_.reset();
-  auto unresponsive = probe_.unresponsive();
-  if (!unresponsive) return std::unexpected(unresponsive.error());
-  if (*unresponsive != hidden_ && !unresponsive->empty())
+  ASSIGN_OR_RETURN(auto unresponsive, probe_.unresponsive());
+  if (unresponsive != hidden_ && !unresponsive.empty())
     log::warning(
-        fmt::format("hiding devices that do not respond: {}", fmt::join(*unresponsive, ", ")),
+        fmt::format("hiding devices that do not respond: {}", fmt::join(unresponsive, ", ")),
         {{log::kVg, volume_group_}});
-  hidden_ = std::move(*unresponsive);
+  hidden_ = std::move(unresponsive);
   std::vector<HostDevice> devices;
   const auto printed = run_vgs(devices, limit);
   if (printed) return identify(*printed, devices);

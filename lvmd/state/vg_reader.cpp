@@ -81,16 +81,15 @@ Result<model::VolumeGroup> VgReader::read_group(const model::VgAccess& access,
 Result<model::VolumeGroup> VgReader::read_natively(const model::VgAccess& access,
                                                    metadata::MetadataPtr metadata) {
   for (int attempt = 0;; ++attempt) {
-    const auto vg_devices =
-        device_mapper_.devices(volume_group_, metadata->id, state::volumes_with_status(*metadata));
-    if (!vg_devices) return std::unexpected(vg_devices.error());
-    auto group = state::assemble(*metadata, *vg_devices);
+    ASSIGN_OR_RETURN(
+        const auto vg_devices,
+        device_mapper_.devices(volume_group_, metadata->id, state::volumes_with_status(*metadata)));
+    auto group = state::assemble(*metadata, vg_devices);
     if (attempt == kMostAttempts || !has_transaction_mismatch(group)) return group;
     // LVM may have committed between the two readings.
-    const auto again = metadata_.read(access.devices, access.system_id);
-    if (!again) return std::unexpected(again.error());
-    if (**again == *metadata) return group;
-    metadata = *again;
+    ASSIGN_OR_RETURN(const auto again, metadata_.read(access.devices, access.system_id));
+    if (*again == *metadata) return group;
+    metadata = again;
   }
 }
 
@@ -109,25 +108,22 @@ Result<model::VolumeGroup> VgReader::read_report(const model::VgAccess& access, 
   }
   auto group = report::parse_report(*report, volume_group_);
   if (!group) return group;
-  if (auto added = add_kernel_state(*group); !added) return std::unexpected(added.error());
+  RETURN_IF_ERROR(add_kernel_state(*group));
   return group;
 }
 
 Status VgReader::add_kernel_state(model::VolumeGroup& group) {
   for (model::LogicalVolume& lv : group.logical_volumes) {
     if (lv.role == model::LvRole::kThinPool) {
-      const auto pool = device_mapper_.thin_pool(group.id, lv.id);
-      if (!pool) return std::unexpected(pool.error());
-      if (!*pool) continue;
-      if (!lv.usage) lv.usage = (*pool)->usage;
+      ASSIGN_OR_RETURN(const auto pool, device_mapper_.thin_pool(group.id, lv.id));
+      if (!pool) continue;
+      if (!lv.usage) lv.usage = pool->usage;
       // The report does not show whether LVM still has to send a change to the kernel.
-      lv.pool_condition = model::PoolCondition{.kernel = model::kernel_health(**pool),
-                                               .kernel_transaction = (*pool)->transaction_id,
-                                               .metadata_transaction = (*pool)->transaction_id};
+      lv.pool_condition = model::PoolCondition{.kernel = model::kernel_health(*pool),
+                                               .kernel_transaction = pool->transaction_id,
+                                               .metadata_transaction = pool->transaction_id};
     } else if (lv.device && has_copies(lv)) {
-      const auto redundancy = device_mapper_.redundancy(group.id, lv.id);
-      if (!redundancy) return std::unexpected(redundancy.error());
-      lv.redundancy = *redundancy;
+      ASSIGN_OR_RETURN(lv.redundancy, device_mapper_.redundancy(group.id, lv.id));
     }
   }
   return {};

@@ -17,22 +17,21 @@ Result<ProgramFile> ProgramFile::open(const std::string& path) {
 }
 
 Result<Child> spawn(const Program& program) {
-  auto pair = ipc::make_pair();
-  if (!pair) return std::unexpected(pair.error());
-  auto& [ours, theirs] = *pair;
+  ASSIGN_OR_RETURN(auto pair, ipc::make_pair());
+  auto& [ours, theirs] = pair;
   std::vector<std::string> arguments{program.file.path()};
   arguments.insert(arguments.end(), program.arguments.begin(), program.arguments.end());
-  auto process = Process::start({.arguments = std::move(arguments),
-                                 .executable = program.file.fd(),
-                                 .environment = std::nullopt,
-                                 .input = theirs.fd(),
-                                 .before_exec = [&program] {
-                                   // A log stream that closes must not end a child.
-                                   static_cast<void>(::signal(SIGPIPE, SIG_IGN));
-                                   return program.confine ? program.confine() : Status{};
-                                 }});
-  if (!process) return std::unexpected(process.error());
-  return Child{.pid = process->release(),
+  ASSIGN_OR_RETURN(auto process, Process::start({.arguments = std::move(arguments),
+                                                 .executable = program.file.fd(),
+                                                 .environment = std::nullopt,
+                                                 .input = theirs.fd(),
+                                                 .before_exec = [&program] {
+                                                   // A log stream that closes must not end a child.
+                                                   static_cast<void>(::signal(SIGPIPE, SIG_IGN));
+                                                   return program.confine ? program.confine()
+                                                                          : Status{};
+                                                 }}));
+  return Child{.pid = process.release(),
                .started = std::chrono::steady_clock::now(),
                .control = std::move(ours)};
 }

@@ -25,12 +25,11 @@ namespace lvmd::supervisor {
 namespace {
 
 Status check_erases_removals(const std::string& config_path, const std::string& volume_group) {
-  const auto parsed = config::load_config(config_path);
-  if (!parsed) return std::unexpected(parsed.error());
-  if (std::ranges::count(parsed->config.volume_groups(), volume_group) == 0)
+  ASSIGN_OR_RETURN(const auto parsed, config::load_config(config_path));
+  if (std::ranges::count(parsed.config.volume_groups(), volume_group) == 0)
     return fail(Code::kNotFound, "no device class in {} has the volume group \"{}\"", config_path,
                 volume_group);
-  return model::check_zeroes_removals(parsed->config.catalog, volume_group);
+  return model::check_zeroes_removals(parsed.config.catalog, volume_group);
 }
 
 Status request_erasure(const std::filesystem::path& directory) {
@@ -57,9 +56,9 @@ pid_t pid_of_worker(const std::string& volume_group) {
 
 Status erase_free_space(const std::string& config_path, const std::string& volume_group) {
   if (::geteuid() != 0) return fail(Code::kPermissionDenied, "only root may erase free space");
-  if (auto valid = check_erases_removals(config_path, volume_group); !valid) return valid;
+  RETURN_IF_ERROR(check_erases_removals(config_path, volume_group));
   const std::filesystem::path directory = erasures_directory(kStateDirectory, volume_group);
-  if (auto requested = request_erasure(directory); !requested) return requested;
+  RETURN_IF_ERROR(request_erasure(directory));
   std::error_code error;
   std::string shown;
   pid_t woken = 0;

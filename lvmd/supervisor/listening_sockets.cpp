@@ -106,16 +106,14 @@ Status check_passed(const std::map<std::string, UniqueFd>& passed,
 }  // namespace
 
 Result<UniqueFd> listen_on(const SocketSpec& spec) {
-  const auto address = address_of(spec);
-  if (!address) return std::unexpected(address.error());
-  if (spec.directory_mode != 0)
-    if (auto made = make_folders(spec); !made) return std::unexpected(made.error());
-  if (auto cleared = clear_stale(spec, *address); !cleared) return std::unexpected(cleared.error());
+  ASSIGN_OR_RETURN(const auto address, address_of(spec));
+  if (spec.directory_mode != 0) RETURN_IF_ERROR(make_folders(spec));
+  RETURN_IF_ERROR(clear_stale(spec, address));
   UniqueFd fd{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
   if (!fd) return fail_errno(errno, "socket");
   // The umask sets the mode at bind(), so that no other user can connect before a chmod().
   const mode_t before = ::umask(kUmask);
-  const int bound = ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&*address), sizeof *address);
+  const int bound = ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address);
   const int bind_errno = errno;
   ::umask(before);
   if (bound != 0)
@@ -127,16 +125,14 @@ Result<UniqueFd> listen_on(const SocketSpec& spec) {
 }
 
 Result<std::vector<UniqueFd>> open_listening_sockets(std::span<const SocketSpec> specs) {
-  auto passed = systemd_sockets();
-  if (!passed) return std::unexpected(passed.error());
-  if (auto valid = check_passed(*passed, specs); !valid) return std::unexpected(valid.error());
+  ASSIGN_OR_RETURN(auto passed, systemd_sockets());
+  RETURN_IF_ERROR(check_passed(passed, specs));
   std::vector<UniqueFd> sockets;
   for (const SocketSpec& spec : specs) {
-    const auto found = passed->find(spec.path);
-    auto socket =
-        found != passed->end() ? Result<UniqueFd>{std::move(found->second)} : listen_on(spec);
-    if (!socket) return std::unexpected(socket.error());
-    sockets.push_back(std::move(*socket));
+    const auto found = passed.find(spec.path);
+    ASSIGN_OR_RETURN(auto socket, found != passed.end() ? Result<UniqueFd>{std::move(found->second)}
+                                                        : listen_on(spec));
+    sockets.push_back(std::move(socket));
   }
   return sockets;
 }

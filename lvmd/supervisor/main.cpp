@@ -145,14 +145,13 @@ using MetricsAddress = std::optional<lvmd::config::MetricsAddress>;
 // The command-line flag overrides the file.
 lvmd::Result<MetricsAddress> metrics_address(const Options& options, MetricsAddress from_file) {
   if (!options.metrics_flag) return from_file;
-  auto flag = lvmd::supervisor::parse_metrics_flag(*options.metrics_flag);
-  if (!flag) return std::unexpected(std::move(flag.error()));
-  if (flag->is_confined)
+  ASSIGN_OR_RETURN(auto flag, lvmd::supervisor::parse_metrics_flag(*options.metrics_flag));
+  if (flag.is_confined)
     lvmd::log::warning(
         fmt::format("--metrics-bind-address {} would reach other hosts: metrics are "
                     "served at {}",
-                    *options.metrics_flag, to_string(*flag->address)));
-  return std::move(flag->address);
+                    *options.metrics_flag, to_string(*flag.address)));
+  return std::move(flag.address);
 }
 
 int serve(const Options& options) {

@@ -12,9 +12,8 @@ Result<Modules> make_modules(const ModuleContext& context, Host& host) {
   Modules modules;
   for (const auto& make : {&volumes::make_supervisor_module, &mounts::make_supervisor_module,
                            &transfers::make_supervisor_module}) {
-    auto module = make(context, host);
-    if (!module) return std::unexpected(module.error());
-    modules.push_back(std::move(*module));
+    ASSIGN_OR_RETURN(auto module, make(context, host));
+    modules.push_back(std::move(module));
   }
   return modules;
 }

@@ -327,11 +327,11 @@ Status ProcessSupervisor::start(Slot& slot) {
 }
 
 Status ProcessSupervisor::start_server() {
-  auto child = spawn({.file = server_spec_.program, .arguments = {}, .confine = [this] {
-                        return confine_server(server_spec_.account);
-                      }});
-  if (!child) return std::unexpected(child.error());
-  adopt(server_, std::move(*child));
+  ASSIGN_OR_RETURN(auto child,
+                   spawn({.file = server_spec_.program, .arguments = {}, .confine = [this] {
+                            return confine_server(server_spec_.account);
+                          }}));
+  adopt(server_, std::move(child));
   internal::ControlFrame frame;
   internal::ServerSetup& setup = *frame.mutable_server();
   setup = server_spec_.setup;
@@ -349,15 +349,14 @@ Status ProcessSupervisor::start_server() {
 
 Status ProcessSupervisor::start_process(Slot& slot) {
   const ServiceProcess& process = *slot.process;
-  auto to_server = ipc::make_pair();
-  if (!to_server) return std::unexpected(to_server.error());
-  auto child =
-      spawn({.file = *process.program, .arguments = process.arguments, .confine = process.confine});
-  if (!child) return std::unexpected(child.error());
-  adopt(slot, std::move(*child));
-  const std::array own_end{to_server->first.fd()};
-  if (auto sent = send(*slot.child, process.setup(), own_end); !sent) return sent;
-  const std::array server_end{to_server->second.fd()};
+  ASSIGN_OR_RETURN(auto to_server, ipc::make_pair());
+  ASSIGN_OR_RETURN(auto child, spawn({.file = *process.program,
+                                      .arguments = process.arguments,
+                                      .confine = process.confine}));
+  adopt(slot, std::move(child));
+  const std::array own_end{to_server.first.fd()};
+  RETURN_IF_ERROR(send(*slot.child, process.setup(), own_end));
+  const std::array server_end{to_server.second.fd()};
   return send(*server_.child, process.attached, server_end);
 }
 

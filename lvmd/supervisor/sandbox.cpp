@@ -65,21 +65,17 @@ Status mount_or_fail(const char* source, const char* target, const char* type, u
 Status minimal_dev() {
   // Not MS_PRIVATE: a volume mounted at this moment would stay mounted in this namespace, and so in
   // use, after the host has unmounted it.
-  if (auto done = mount_or_fail(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr); !done)
-    return done;
-  if (auto done =
-          mount_or_fail("tmpfs", kStage, "tmpfs", MS_NOSUID | MS_NOEXEC, "mode=0755,size=64k");
-      !done)
-    return done;
+  RETURN_IF_ERROR(mount_or_fail(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr));
+  RETURN_IF_ERROR(
+      mount_or_fail("tmpfs", kStage, "tmpfs", MS_NOSUID | MS_NOEXEC, "mode=0755,size=64k"));
   for (const char* const name : kDeviceNodes) {
     const std::string from = fmt::format("/dev/{}", name);
     const std::string to = fmt::format("{}/{}", kStage, name);
     const UniqueFd file{::open(to.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644)};
     if (!file) return fail_errno(errno, to);
-    if (auto done = mount_or_fail(from.c_str(), to.c_str(), nullptr, MS_BIND, nullptr); !done)
-      return done;
+    RETURN_IF_ERROR(mount_or_fail(from.c_str(), to.c_str(), nullptr, MS_BIND, nullptr));
   }
-  if (auto done = mount_or_fail(kStage, "/dev", nullptr, MS_MOVE, nullptr); !done) return done;
+  RETURN_IF_ERROR(mount_or_fail(kStage, "/dev", nullptr, MS_MOVE, nullptr));
   return mount_or_fail(nullptr, "/dev", nullptr, MS_REMOUNT | MS_RDONLY | MS_NOSUID | MS_NOEXEC,
                        nullptr);
 }
@@ -138,21 +134,21 @@ Status become(const Account& account) {
 Status confine_server(const Account& account) {
   if (::unshare(CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWNS) != 0)
     return fail_errno(errno, "unshare network, IPC and mount namespaces");
-  if (auto done = minimal_dev(); !done) return done;
-  if (auto done = hide_user_files(); !done) return done;
+  RETURN_IF_ERROR(minimal_dev());
+  RETURN_IF_ERROR(hide_user_files());
   set_oom_score(kServerRights.oom_score);
-  if (auto done = limit_memory(kServerData, kServerStack); !done) return done;
-  if (auto done = bound_capabilities(kServerRights.capabilities); !done) return done;
-  if (auto done = become(account); !done) return done;
-  if (auto done = no_new_privileges(); !done) return done;
+  RETURN_IF_ERROR(limit_memory(kServerData, kServerStack));
+  RETURN_IF_ERROR(bound_capabilities(kServerRights.capabilities));
+  RETURN_IF_ERROR(become(account));
+  RETURN_IF_ERROR(no_new_privileges());
   return filter_server_syscalls();
 }
 
 Status confine(const Rights& rights) {
   set_oom_score(rights.oom_score);
-  if (auto done = bound_capabilities(rights.capabilities); !done) return done;
+  RETURN_IF_ERROR(bound_capabilities(rights.capabilities));
   if (!rights.strict) return {};
-  if (auto done = set_capabilities(rights.capabilities); !done) return done;
+  RETURN_IF_ERROR(set_capabilities(rights.capabilities));
   return no_new_privileges();
 }
 

@@ -120,32 +120,27 @@ void describe_csi(internal::ServerSetup& setup, const config::CsiSettings& csi) 
 
 Result<ServerSpec> prepare(const Start& start) {
   const config::Config& config = start.config;
-  auto program = ProgramFile::open(libexec_directory() + "/lvmd-server");
-  if (!program) return std::unexpected(program.error());
-  const auto account = find_user(kServerUser);
-  if (!account) return std::unexpected(account.error());
-  const auto full_group = socket_group(config.socket_group, config::kDefaultSocketGroup);
-  if (!full_group) return std::unexpected(full_group.error());
+  ASSIGN_OR_RETURN(auto program, ProgramFile::open(libexec_directory() + "/lvmd-server"));
+  ASSIGN_OR_RETURN(const auto account, find_user(kServerUser));
+  ASSIGN_OR_RETURN(const auto full_group,
+                   socket_group(config.socket_group, config::kDefaultSocketGroup));
   const std::string read_only_name{config::kReadOnlySocketGroup};
-  const auto read_only_group = socket_group(read_only_name, config::kReadOnlySocketGroup);
-  if (!read_only_group) return std::unexpected(read_only_group.error());
+  ASSIGN_OR_RETURN(const auto read_only_group,
+                   socket_group(read_only_name, config::kReadOnlySocketGroup));
   // The server opens files of modules below this folder.
-  if (auto made = make_directory(kRuntimeDirectory, 0711); !made)
-    return std::unexpected(made.error());
-  if (auto made = make_directory(kStateDirectory, 0700); !made)
-    return std::unexpected(made.error());
-  auto sockets = open_listening_sockets(socket_specs(config, *full_group, *read_only_group));
-  if (!sockets) return std::unexpected(sockets.error());
+  RETURN_IF_ERROR(make_directory(kRuntimeDirectory, 0711));
+  RETURN_IF_ERROR(make_directory(kStateDirectory, 0700));
+  ASSIGN_OR_RETURN(auto sockets,
+                   open_listening_sockets(socket_specs(config, full_group, read_only_group)));
 
   internal::ServerSetup setup;
-  describe_socket(setup, internal::ListeningSocket::FULL, config.socket_path, {*full_group});
+  describe_socket(setup, internal::ListeningSocket::FULL, config.socket_path, {full_group});
   describe_socket(setup, internal::ListeningSocket::READ_ONLY, config.read_only_socket_path(),
-                  {*full_group, *read_only_group});
+                  {full_group, read_only_group});
   if (config.csi) describe_csi(setup, *config.csi);
   if (start.metrics) {
-    auto metrics = open_metrics_listener(*start.metrics, *read_only_group);
-    if (!metrics) return std::unexpected(metrics.error());
-    sockets->push_back(std::move(*metrics));
+    ASSIGN_OR_RETURN(auto metrics, open_metrics_listener(*start.metrics, read_only_group));
+    sockets.push_back(std::move(metrics));
     describe_socket(setup, internal::ListeningSocket::METRICS, to_string(*start.metrics), {});
     log::info(fmt::format("metrics are served at {}", to_string(*start.metrics)));
   }
@@ -153,10 +148,10 @@ Result<ServerSpec> prepare(const Start& start) {
   *setup.mutable_catalog() = ipc::to_proto(config.catalog);
   const std::vector<std::string> volume_groups = config.volume_groups();
   setup.mutable_volume_groups()->Assign(volume_groups.begin(), volume_groups.end());
-  return ServerSpec{.program = std::move(*program),
-                    .account = *account,
+  return ServerSpec{.program = std::move(program),
+                    .account = account,
                     .setup = std::move(setup),
-                    .sockets = std::move(*sockets)};
+                    .sockets = std::move(sockets)};
 }
 
 // The main loop: signals, the children's channels, due restarts, systemd.
@@ -171,14 +166,12 @@ class Loop {
   }
 
   Status run(const Account& server, MakeModules make_modules) {
-    auto modules = make_modules({.config = config_,
-                                 .program_directory = libexec_directory(),
-                                 .runtime_directory = kRuntimeDirectory,
-                                 .state_directory = kStateDirectory,
-                                 .server = server},
-                                supervisor_);
-    if (!modules) return std::unexpected(modules.error());
-    modules_ = std::move(*modules);
+    ASSIGN_OR_RETURN(modules_, make_modules({.config = config_,
+                                             .program_directory = libexec_directory(),
+                                             .runtime_directory = kRuntimeDirectory,
+                                             .state_directory = kStateDirectory,
+                                             .server = server},
+                                            supervisor_));
     supervisor_.use(modules_);
     for (;;) {
       supervisor_.start_due(Clock::now());
@@ -191,7 +184,7 @@ class Loop {
         return fail(Code::kFailedPrecondition,
                     "{} has another version than lvmd {}: lvmd exits to be started again",
                     *supervisor_.other_version(), ipc::version());
-      if (auto waited = wait(); !waited) return waited;
+      RETURN_IF_ERROR(wait());
     }
   }
 
@@ -328,13 +321,11 @@ class Loop {
 }  // namespace
 
 Status run(const Start& start, MakeModules make_modules) {
-  auto server = prepare(start);
-  if (!server) return std::unexpected(server.error());
-  auto signals = watch_signals({SIGTERM, SIGINT, SIGHUP, SIGCHLD});
-  if (!signals) return std::unexpected(signals.error());
+  ASSIGN_OR_RETURN(auto server, prepare(start));
+  ASSIGN_OR_RETURN(auto signals, watch_signals({SIGTERM, SIGINT, SIGHUP, SIGCHLD}));
   ::umask(0022);
-  const Account account = server->account;
-  Loop loop{std::move(*server), std::move(*signals), start.config, start.config_path};
+  const Account account = server.account;
+  Loop loop{std::move(server), std::move(signals), start.config, start.config_path};
   return loop.run(account, make_modules);
 }
 

@@ -29,18 +29,14 @@ Status filter_server_syscalls() {
   for (const char* const name : kServerDeniedCalls) {
     const int number = seccomp_syscall_resolve_name(name);
     if (number < 0) continue;
-    if (auto added = check(
-            seccomp_rule_add_array(filter.get(), SCMP_ACT_ERRNO(EPERM), number, 0, nullptr), name);
-        !added)
-      return added;
+    RETURN_IF_ERROR(check(
+        seccomp_rule_add_array(filter.get(), SCMP_ACT_ERRNO(EPERM), number, 0, nullptr), name));
   }
   // Without libseccomp's SCMP_A0, which is a C99 compound literal.
   const scmp_arg_cmp not_unix{.arg = 0, .op = SCMP_CMP_NE, .datum_a = AF_UNIX, .datum_b = 0};
-  if (auto added = check(seccomp_rule_add_array(filter.get(), SCMP_ACT_ERRNO(EAFNOSUPPORT),
-                                                SCMP_SYS(socket), 1, &not_unix),
-                         "socket");
-      !added)
-    return added;
+  RETURN_IF_ERROR(check(seccomp_rule_add_array(filter.get(), SCMP_ACT_ERRNO(EAFNOSUPPORT),
+                                               SCMP_SYS(socket), 1, &not_unix),
+                        "socket"));
   return check(seccomp_load(filter.get()), "loading the filter");
 }
 

@@ -22,8 +22,7 @@ Status Controller::start() {
     transfers_.emplace(*online_.transfers,
                        [this](const Key& key) { queue_.add(key, WorkQueue::Clock::now()); });
   for (int worker = 0; worker < kWorkers; ++worker) workers_.emplace_back([this] { work(); });
-  if (auto started = store_.start([this](const Key& key) { changed(key); }); !started)
-    return started;
+  RETURN_IF_ERROR(store_.start([this](const Key& key) { changed(key); }));
   capacity_.emplace(store_, service_, mode_);
   orphans_.emplace(store_, service_, mode_, orphan_options_);
   if (use_service_ != nullptr)

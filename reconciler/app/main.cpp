@@ -32,28 +32,25 @@ Result<Stores> open_kube_stores(const Options& options) {
                                                        .token_file = options.kube_token_file,
                                                        .ca = {.file = options.kube_ca_file}};
   if (!options.kubeconfig.empty()) access = kube::read_kubeconfig(options.kubeconfig);
-  if (!access) return std::unexpected(std::move(access.error()));
+  RETURN_IF_ERROR(access);
   access->node_name = options.node_name;
-  auto volumes = kube::open_kube_store(*access);
-  if (!volumes) return std::unexpected(std::move(volumes.error()));
-  if (!options.online_snapshots) return Stores{.volumes = std::move(*volumes)};
-  auto catalog = kube::open_snapshot_catalog(*access);
-  if (!catalog) return std::unexpected(std::move(catalog.error()));
-  auto backup_locations = kube::open_backup_location_store(*access);
-  if (!backup_locations) return std::unexpected(std::move(backup_locations.error()));
-  return Stores{.volumes = std::move(*volumes),
-                .catalog = std::move(*catalog),
-                .backup_locations = std::move(*backup_locations)};
+  ASSIGN_OR_RETURN(auto volumes, kube::open_kube_store(*access));
+  if (!options.online_snapshots) return Stores{.volumes = std::move(volumes)};
+  ASSIGN_OR_RETURN(auto catalog, kube::open_snapshot_catalog(*access));
+  ASSIGN_OR_RETURN(auto backup_locations, kube::open_backup_location_store(*access));
+  return Stores{.volumes = std::move(volumes),
+                .catalog = std::move(catalog),
+                .backup_locations = std::move(backup_locations)};
 }
 
 Result<Stores> open_stores(const Options& options) {
   if (options.store == StoreKind::kKube) return open_kube_stores(options);
-  auto store = directory::DirectoryStore::open({.folder = options.manifests,
-                                                .state_directory = options.state_directory,
-                                                .delete_after = options.delete_after,
-                                                .node_name = options.node_name});
-  if (!store) return std::unexpected(std::move(store.error()));
-  return Stores{.volumes = std::move(*store),
+  ASSIGN_OR_RETURN(auto store,
+                   directory::DirectoryStore::open({.folder = options.manifests,
+                                                    .state_directory = options.state_directory,
+                                                    .delete_after = options.delete_after,
+                                                    .node_name = options.node_name}));
+  return Stores{.volumes = std::move(store),
                 .catalog = options.online_snapshots ? directory::make_snapshot_catalog() : nullptr};
 }
 
@@ -71,10 +68,9 @@ sigset_t block_signals() {
 Result<std::unique_ptr<http::Endpoint>> open_endpoint(const Options& options,
                                                       const Controller& runner) {
   if (options.listen_address.empty()) return nullptr;
-  auto listener = http::listen_at(options.listen_address);
-  if (!listener) return std::unexpected(std::move(listener.error()));
+  ASSIGN_OR_RETURN(auto listener, http::listen_at(options.listen_address));
   return http::Endpoint::open(
-      std::move(listener->fd),
+      std::move(listener.fd),
       make_pages({.is_store_ready = [&runner] { return runner.is_store_ready(); },
                   .is_lvmd_connected = [&runner] { return runner.is_lvmd_connected(); },
                   .metrics = [&runner] { return runner.metrics(); },
@@ -82,23 +78,22 @@ Result<std::unique_ptr<http::Endpoint>> open_endpoint(const Options& options,
 }
 
 Status run(const Options& options, const sigset_t& signals) {
-  const auto stores = open_stores(options);
-  if (!stores) return std::unexpected(stores.error());
+  ASSIGN_OR_RETURN(const auto stores, open_stores(options));
   const auto service = make_lvmd_client(options.lvmd_socket);
   const auto transfers = make_transfer_client(options.lvmd_socket);
   const auto uses = make_volume_use_client(options.lvmd_socket);
-  Controller runner{*stores->volumes,
+  Controller runner{*stores.volumes,
                     *service,
                     options.dry_run ? Mode::kDryRun : Mode::kAct,
                     {.remove_after = options.remove_orphans_after},
                     {.transfers = transfers.get(),
-                     .catalog = stores->catalog.get(),
+                     .catalog = stores.catalog.get(),
                      .gate = options.restore_gate,
-                     .backup_locations = stores->backup_locations.get()},
+                     .backup_locations = stores.backup_locations.get()},
                     uses.get()};
-  if (auto started = runner.start(); !started) return started;
+  RETURN_IF_ERROR(runner.start());
   const auto endpoint = open_endpoint(options, runner);
-  if (!endpoint) return std::unexpected(endpoint.error());
+  RETURN_IF_ERROR(endpoint);
   log::notice(fmt::format("started, version {}, node {}, lvmd at {}", LVMD_VERSION,
                           options.node_name, options.lvmd_socket));
   int signal = 0;

@@ -41,7 +41,7 @@ Status StatusWriter::write(VolumeStatus status) {
   const auto event = event_of(object, status);
   const CsiChange csi = csi_for(status);
   status.csi = csi.status;
-  if (auto done = progress_.replace(store_.write_status(object, status)); !done) return done;
+  RETURN_IF_ERROR(progress_.replace(store_.write_status(object, status)));
   if (event) store_.record_event(object, *event);
   if (csi.event) store_.record_event(object, *csi.event);
   volumes_.status_written();

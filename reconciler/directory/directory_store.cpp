@@ -51,10 +51,9 @@ class WatchedFolder final : public DirectoryStore {
 
   Status start(Changed changed) override {
     changed_ = std::move(changed);
-    auto monitor = FolderMonitor::start(
-        options_.folder, [this] { notify(poll()); }, [this] { return next_due(); });
-    if (!monitor) return std::unexpected(std::move(monitor.error()));
-    monitor_ = std::move(*monitor);
+    ASSIGN_OR_RETURN(
+        monitor_, FolderMonitor::start(
+                      options_.folder, [this] { notify(poll()); }, [this] { return next_due(); }));
     return {};
   }
 
@@ -93,12 +92,10 @@ class WatchedFolder final : public DirectoryStore {
   // Nothing else writes records. They are read again, because volumes without a record are removed.
   Result<std::set<std::string>> all_volume_names() override {
     const std::lock_guard lock{mutex_};
-    auto state = directory_.load();
-    if (!state) return std::unexpected(std::move(state.error()));
-    if (!state->broken_records.empty())
-      return std::unexpected(state->broken_records.begin()->second);
+    ASSIGN_OR_RETURN(auto state, directory_.load());
+    if (!state.broken_records.empty()) return std::unexpected(state.broken_records.begin()->second);
     std::set<std::string> names;
-    for (const auto* const records : {&state->records, &state_.records})
+    for (const auto* const records : {&state.records, &state_.records})
       for (const auto& [key, record] : *records) names.insert(record.uid);
     return names;
   }
@@ -133,10 +130,9 @@ class WatchedFolder final : public DirectoryStore {
       decided.restore_from = volume.restore_from;
       return object_with(std::move(decided));
     }
-    auto uid = random_uuid();
-    if (!uid) return std::unexpected(std::move(uid.error()));
+    ASSIGN_OR_RETURN(auto uid, random_uuid());
     return object_with({.key = volume.key,
-                        .uid = std::move(*uid),
+                        .uid = std::move(uid),
                         .device_class = volume.spec.device_class,
                         .restore_from = volume.restore_from});
   }
@@ -173,10 +169,9 @@ class WatchedFolder final : public DirectoryStore {
     if (has_record && !status.volume_id.empty() && !record->second.created) {  // [R-REC-3]
       Record created = record->second;
       created.created = true;
-      if (auto done = save(created); !done) return std::unexpected(std::move(done.error()));
+      RETURN_IF_ERROR(save(created));
     }
-    if (auto done = save(volume.key, status); !done)
-      return std::unexpected(std::move(done.error()));
+    RETURN_IF_ERROR(save(volume.key, status));
     rebuild();
     return current(volume.key);
   }
@@ -195,7 +190,7 @@ class WatchedFolder final : public DirectoryStore {
       Status written = has_document ? directory_.save_status(key, "", removed)  // [R-DEL-1]
                                     : directory_.remove_status(key);
       if (!written) return written;
-      if (auto done = directory_.remove_record(key); !done) return done;
+      RETURN_IF_ERROR(directory_.remove_record(key));
       state_.records.erase(key);
       state_.statuses.erase(key);
       if (has_document) state_.statuses[key] = removed;
@@ -271,7 +266,7 @@ class WatchedFolder final : public DirectoryStore {
   }
 
   Status save(Record record) {
-    if (auto done = directory_.save_record(record); !done) return done;
+    RETURN_IF_ERROR(directory_.save_record(record));
     const Key key = record.key;
     state_.records[key] = std::move(record);
     return {};
@@ -280,7 +275,7 @@ class WatchedFolder final : public DirectoryStore {
   // Saves the record, and returns the object with it.
   Result<LogicalVolume> object_with(Record record) {
     const Key key = record.key;
-    if (auto done = save(std::move(record)); !done) return std::unexpected(std::move(done.error()));
+    RETURN_IF_ERROR(save(std::move(record)));
     rebuild();
     return current(key);
   }
@@ -288,7 +283,7 @@ class WatchedFolder final : public DirectoryStore {
   Status save(const Key& key, const VolumeStatus& status) {
     const auto record = state_.records.find(key);
     const std::string uid = record == state_.records.end() ? "" : record->second.uid;
-    if (auto done = directory_.save_status(key, uid, status); !done) return done;
+    RETURN_IF_ERROR(directory_.save_status(key, uid, status));
     state_.statuses[key] = status;
     return {};
   }
@@ -325,23 +320,17 @@ class WatchedFolder final : public DirectoryStore {
 }  // namespace
 
 Result<std::unique_ptr<DirectoryStore>> DirectoryStore::open(DirectoryOptions options, Now now) {
-  auto directory = StateDirectory::open(options.state_directory);
-  if (!directory) return std::unexpected(std::move(directory.error()));
-  if (auto apart = check_apart(options.folder, options.state_directory); !apart)
-    return std::unexpected(std::move(apart.error()));
-  auto state = directory->load();
-  if (!state) return std::unexpected(std::move(state.error()));
-  auto identity = directory->folder_record();
-  if (!identity) return std::unexpected(std::move(identity.error()));
-  if (!*identity) {
-    const auto made = first_start(options.folder, *directory);
-    if (!made) return std::unexpected(made.error());
-    *identity = *made;
+  ASSIGN_OR_RETURN(auto directory, StateDirectory::open(options.state_directory));
+  RETURN_IF_ERROR(check_apart(options.folder, options.state_directory));
+  ASSIGN_OR_RETURN(auto state, directory.load());
+  ASSIGN_OR_RETURN(auto identity, directory.folder_record());
+  if (!identity) {
+    ASSIGN_OR_RETURN(const auto made, first_start(options.folder, directory));
+    identity = made;
   }
-  auto owner = directory->owner_id(options.node_name);
-  if (!owner) return std::unexpected(std::move(owner.error()));
-  return std::make_unique<WatchedFolder>(std::move(options), std::move(now), std::move(*directory),
-                                         std::move(*state), **identity, "directory/" + *owner);
+  ASSIGN_OR_RETURN(auto owner, directory.owner_id(options.node_name));
+  return std::make_unique<WatchedFolder>(std::move(options), std::move(now), std::move(directory),
+                                         std::move(state), *identity, "directory/" + owner);
 }
 
 }  // namespace lvmd::reconciler::directory

@@ -63,7 +63,7 @@ Status replace_file(const std::filesystem::path& path, std::string_view content)
   if (!fd) return fail_errno(errno, fmt::format("creating {}", aside));
   // Independent of the umask.
   if (::fchmod(fd.get(), 0644) != 0) return fail_errno(errno, fmt::format("creating {}", aside));
-  if (auto written = write_all(fd.get(), content, aside); !written) return written;
+  RETURN_IF_ERROR(write_all(fd.get(), content, aside));
   if (::rename(aside.c_str(), path.c_str()) != 0)
     return fail_errno(errno, fmt::format("renaming {} to {}", aside, path.native()));
   return sync_directory_of(path);

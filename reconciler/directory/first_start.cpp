@@ -22,8 +22,7 @@ Result<FolderIdentity> first_start(const std::filesystem::path& folder,
   // On an overlay, the marker can have created the folder itself.
   const FolderReading has_metadata = read_folder(folder);
   if (has_metadata.unreadable) return std::unexpected(*has_metadata.unreadable);
-  if (auto saved = state.save_folder_record(has_metadata.identity); !saved)
-    return std::unexpected(std::move(saved.error()));
+  RETURN_IF_ERROR(state.save_folder_record(has_metadata.identity));
   log::notice(fmt::format("first start: manifests are read from {}", folder.native()));
   return has_metadata.identity;
 }

@@ -23,11 +23,10 @@ constexpr milliseconds kSettle{50};
 
 Result<std::unique_ptr<FolderMonitor>> FolderMonitor::start(const std::filesystem::path& folder,
                                                             Read read, NextDue next_due) {
-  auto watch = FolderWatch::open(folder);
-  if (!watch) return std::unexpected(std::move(watch.error()));
+  ASSIGN_OR_RETURN(auto watch, FolderWatch::open(folder));
   UniqueFd stop{::eventfd(0, EFD_CLOEXEC)};
   if (!stop) return fail_errno(errno, "opening an eventfd");
-  return std::make_unique<FolderMonitor>(std::move(*watch), std::move(stop), std::move(read),
+  return std::make_unique<FolderMonitor>(std::move(watch), std::move(stop), std::move(read),
                                          std::move(next_due));
 }
 

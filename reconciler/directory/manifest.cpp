@@ -73,10 +73,9 @@ std::expected<ManifestFile, FileProblem> parse_documents(const std::string& name
   ManifestFile result;
   for (const YAML::Node& document : YAML::LoadAll(text)) {
     if (document.IsNull()) continue;
-    auto manifest = parse_document(name, document);
-    if (!manifest) return std::unexpected(std::move(manifest.error()));
-    if (*manifest)
-      result.manifests.push_back(std::move(**manifest));
+    ASSIGN_OR_RETURN(auto manifest, parse_document(name, document));
+    if (manifest)
+      result.manifests.push_back(std::move(*manifest));
     else
       ++result.skipped;
   }

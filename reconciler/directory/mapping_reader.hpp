@@ -59,7 +59,7 @@ class MappingReader {
   // The value that was read, or the first error.
   template <typename T>
   [[nodiscard]] Result<T> result(T value) const {
-    if (!status_) return std::unexpected(status_.error());
+    RETURN_IF_ERROR(status_);
     return value;
   }
 

@@ -44,9 +44,8 @@ std::string format_record(const Record& record) {
 
 Result<Record> parse_record(const Key& key, const std::string& text) {
   if (!is_utf8(text)) return fail(Code::kInvalidArgument, "it is not UTF-8");
-  const auto mapping = parse_mapping(text);
-  if (!mapping) return std::unexpected(mapping.error());
-  MappingReader in{*mapping};
+  ASSIGN_OR_RETURN(const auto mapping, parse_mapping(text));
+  MappingReader in{mapping};
   const std::string group = in.text("group");
   const std::string name = in.text("name");
   Record record{.key = key,
@@ -56,7 +55,7 @@ Result<Record> parse_record(const Key& key, const std::string& text) {
   if (group != to_string(key.group) || name != key.name)
     in.blame("this is the record of {}/{}", group, name);
   if (!is_uuid(record.uid)) in.blame("uid \"{}\" is not a UUID", record.uid);
-  if (!(*mapping)["deviceClass"]) in.blame("deviceClass is missing");
+  if (!mapping["deviceClass"]) in.blame("deviceClass is missing");
   record.created = in.value<bool>("created", "true or false");
   record.removing = in.value<bool>("removing", "true or false");
   return in.result(std::move(record));
@@ -73,9 +72,8 @@ std::string format_owner_record(const OwnerRecord& record) {
 
 Result<OwnerRecord> parse_owner_record(const std::string& text) {
   if (!is_utf8(text)) return fail(Code::kInvalidArgument, "it is not UTF-8");
-  const auto mapping = parse_mapping(text);
-  if (!mapping) return std::unexpected(mapping.error());
-  MappingReader in{*mapping};
+  ASSIGN_OR_RETURN(const auto mapping, parse_mapping(text));
+  MappingReader in{mapping};
   OwnerRecord record{.id = in.text("id"), .node = in.text("node")};
   if (!is_uuid(record.id)) in.blame("id \"{}\" is not a UUID", record.id);
   return in.result(std::move(record));
@@ -88,14 +86,13 @@ std::string format_folder_record(const FolderIdentity& identity) {
 }
 
 Result<FolderIdentity> parse_folder_record(const std::string& text) {
-  const auto mapping = parse_mapping(text);
-  if (!mapping) return std::unexpected(mapping.error());
-  MappingReader in{*mapping};
+  ASSIGN_OR_RETURN(const auto mapping, parse_mapping(text));
+  MappingReader in{mapping};
   const auto number = [&in](const char* field) {
     return in.value<std::uint64_t>(field, "a number");
   };
   FolderIdentity identity{.device = number("device"), .inode = number("inode")};
-  if ((*mapping)["born"]) identity.born = number("born");
+  if (mapping["born"]) identity.born = number("born");
   return in.result(identity);
 }
 

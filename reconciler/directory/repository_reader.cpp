@@ -66,7 +66,7 @@ Status read_section(const YAML::Node& spec, const char* field, Read read, Volume
 }  // namespace
 
 Status read_repositories(const YAML::Node& spec, VolumeSpec& out) {
-  if (auto backup = read_section(spec, "backup", &read_backup, out); !backup) return backup;
+  RETURN_IF_ERROR(read_section(spec, "backup", &read_backup, out));
   return read_section(spec, "restoreFrom", &read_restore, out);
 }
 

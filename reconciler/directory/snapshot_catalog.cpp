@@ -28,9 +28,8 @@ Failure unusable(const std::string& path, std::string_view why) {
 }
 
 Status read_credentials(const std::string& path, LocationSettings& settings) {
-  const auto text = read(path);
-  if (!text) return std::unexpected(text.error());
-  const auto mapping = parse_mapping(*text);
+  ASSIGN_OR_RETURN(const auto text, read(path));
+  const auto mapping = parse_mapping(text);
   // An error message of YAML can quote a secret.
   if (!mapping) return unusable(path, "it is not a YAML mapping");
   for (const auto& [key, member] : kCredentialTexts) {
@@ -69,15 +68,13 @@ class DirectoryCatalog final : public SnapshotCatalog {
       settings.mode = object.spec.backup->mode;
       settings.verify = object.spec.backup->verify;
     }
-    auto password = read(name.name);
-    if (!password) return std::unexpected(std::move(password.error()));
+    ASSIGN_OR_RETURN(auto password, read(name.name));
     // restic reads the file in the same way.
-    while (password->ends_with('\n') || password->ends_with('\r')) password->pop_back();
-    if (password->empty()) return unusable(name.name, "the password is empty");
-    settings.credentials.password = std::move(*password);
+    while (password.ends_with('\n') || password.ends_with('\r')) password.pop_back();
+    if (password.empty()) return unusable(name.name, "the password is empty");
+    settings.credentials.password = std::move(password);
     if (!name.namespace_name.empty())
-      if (auto more = read_credentials(name.namespace_name, settings); !more)
-        return std::unexpected(std::move(more.error()));
+      RETURN_IF_ERROR(read_credentials(name.namespace_name, settings));
     return settings;
   }
 

@@ -17,7 +17,7 @@ Status read_spec(const YAML::Node& spec, VolumeSpec& out) {
   MappingReader in{spec, "spec"};
   in.texts(kSpecTexts, out);
   if (!in.status()) return in.status();
-  if (auto repositories = read_repositories(spec, out); !repositories) return repositories;
+  RETURN_IF_ERROR(read_repositories(spec, out));
   const YAML::Node size = spec["size"];
   if (!size || size.IsNull()) return {};
   if (!size.IsScalar())

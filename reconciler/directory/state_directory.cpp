@@ -70,8 +70,7 @@ Result<StateContents> StateDirectory::load() const {
   std::error_code error;
   for (std::filesystem::directory_iterator entry{path_, error}, end; !error && entry != end;
        entry.increment(error))
-    if (auto loaded = load_file(entry->path().filename(), contents); !loaded)
-      return std::unexpected(std::move(loaded.error()));
+    RETURN_IF_ERROR(load_file(entry->path().filename(), contents));
   if (error)
     return fail_errno(error.value(), fmt::format("reading state directory {}", path_.native()));
   return contents;
@@ -81,7 +80,7 @@ Result<std::optional<FolderIdentity>> StateDirectory::folder_record() const {
   const std::string path = path_ / kFolderRecordFile;
   const auto text = read_file(AT_FDCWD, path, kMaxRecordSize);
   if (!text && text.error().code == Code::kNotFound) return std::nullopt;
-  if (!text) return std::unexpected(text.error());
+  RETURN_IF_ERROR(text);
   const auto identity = parse_folder_record(*text);
   if (!identity)
     return fail(Code::kInternal,
@@ -108,8 +107,7 @@ Result<std::string> StateDirectory::owner_id(const std::string& node) const {
   }
   auto id = random_uuid();
   if (!id) return id;
-  if (auto saved = replace_file(path, format_owner_record({.id = *id, .node = node})); !saved)
-    return std::unexpected(std::move(saved.error()));
+  RETURN_IF_ERROR(replace_file(path, format_owner_record({.id = *id, .node = node})));
   return id;
 }
 

@@ -102,9 +102,8 @@ std::string format_status(const Key& key, const std::string& uid, const VolumeSt
 }
 
 Result<VolumeStatus> parse_status(const std::string& text) {
-  const auto document = parse_mapping(text);
-  if (!document) return std::unexpected(document.error());
-  const YAML::Node node = (*document)["status"];
+  ASSIGN_OR_RETURN(const auto document, parse_mapping(text));
+  const YAML::Node node = document["status"];
   if (!node || !node.IsMap()) return fail(Code::kInvalidArgument, "status is not a mapping");
   MappingReader in{node, "status"};
   VolumeStatus status{.volume_id = in.text("volumeID")};
@@ -112,19 +111,11 @@ Result<VolumeStatus> parse_status(const std::string& text) {
   status.code = in.value<std::uint32_t>("code", "a number");
   if (!in.status()) return std::unexpected(in.status().error());
   if (const YAML::Node size = node["currentSize"]; size && size.IsScalar()) {
-    const auto bytes = parse_quantity(size.Scalar());
-    if (!bytes) return std::unexpected(bytes.error());
-    status.current_size = *bytes;
+    ASSIGN_OR_RETURN(status.current_size, parse_quantity(size.Scalar()));
   }
-  auto conditions = parse_conditions(node["conditions"]);
-  if (!conditions) return std::unexpected(std::move(conditions.error()));
-  status.conditions = std::move(*conditions);
-  auto snapshot = parse_snapshot(node["snapshot"]);
-  if (!snapshot) return std::unexpected(std::move(snapshot.error()));
-  status.snapshot = std::move(*snapshot);
-  auto csi = parse_csi(node);
-  if (!csi) return std::unexpected(std::move(csi.error()));
-  status.csi = std::move(*csi);
+  ASSIGN_OR_RETURN(status.conditions, parse_conditions(node["conditions"]));
+  ASSIGN_OR_RETURN(status.snapshot, parse_snapshot(node["snapshot"]));
+  ASSIGN_OR_RETURN(status.csi, parse_csi(node));
   return status;
 }
 

@@ -23,9 +23,8 @@ std::string BackupLocationHandler::name() const {
 std::string BackupLocationHandler::path() const { return backup_locations_path(namespace_); }
 
 Status BackupLocationHandler::add_listed(const nlohmann::json& object) {
-  const auto location = location_from_json(object);
-  if (!location) return std::unexpected(location.error());
-  listed_[location->name.name] = *location;
+  ASSIGN_OR_RETURN(const auto location, location_from_json(object));
+  listed_[location.name.name] = location;
   return {};
 }
 
@@ -38,22 +37,20 @@ void BackupLocationHandler::end_list() {
 }
 
 Status BackupLocationHandler::put(const nlohmann::json& object) {
-  const auto location = location_from_json(object);
-  if (!location) return std::unexpected(location.error());
+  ASSIGN_OR_RETURN(const auto location, location_from_json(object));
   {
     const std::lock_guard lock{mutex_};
-    backup_locations_[location->name.name] = *location;
+    backup_locations_[location.name.name] = location;
   }
   changed_();
   return {};
 }
 
 Status BackupLocationHandler::erase(const nlohmann::json& object) {
-  const auto location = location_from_json(object);
-  if (!location) return std::unexpected(location.error());
+  ASSIGN_OR_RETURN(const auto location, location_from_json(object));
   {
     const std::lock_guard lock{mutex_};
-    backup_locations_.erase(location->name.name);
+    backup_locations_.erase(location.name.name);
   }
   changed_();
   return {};

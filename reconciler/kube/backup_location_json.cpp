@@ -42,9 +42,8 @@ Result<BackupLocation> location_from_json(const json& object) {
 }
 
 Result<BackupLocation> parse_backup_location(std::string_view text) {
-  const auto object = parse_response(text);
-  if (!object) return std::unexpected(object.error());
-  return location_from_json(*object);
+  ASSIGN_OR_RETURN(const auto object, parse_response(text));
+  return location_from_json(object);
 }
 
 std::string location_status_patch(const BackupLocation& location,

@@ -40,11 +40,11 @@ class KubeBackupLocationStore final : public BackupLocationStore {
   Result<BackupLocation> write_status(const BackupLocation& location,
                                       const BackupLocationStatus& status) override {
     const std::lock_guard lock{mutex_};
-    const auto body = body_of(writer_.send({.method = "PATCH",
-                                            .path = backup_location_path(location.name) + "/status",
-                                            .body = location_status_patch(location, status)}));
-    if (!body) return std::unexpected(body.error());
-    return parse_backup_location(*body);
+    ASSIGN_OR_RETURN(const auto body,
+                     body_of(writer_.send({.method = "PATCH",
+                                           .path = backup_location_path(location.name) + "/status",
+                                           .body = location_status_patch(location, status)})));
+    return parse_backup_location(body);
   }
 
  private:
@@ -61,9 +61,8 @@ class KubeBackupLocationStore final : public BackupLocationStore {
 
 Result<std::unique_ptr<BackupLocationStore>> open_backup_location_store(
     const KubeOptions& options) {
-  auto stop = StopSignal::open();
-  if (!stop) return std::unexpected(std::move(stop.error()));
-  return std::make_unique<KubeBackupLocationStore>(options, std::move(*stop));
+  ASSIGN_OR_RETURN(auto stop, StopSignal::open());
+  return std::make_unique<KubeBackupLocationStore>(options, std::move(stop));
 }
 
 }  // namespace lvmd::reconciler::kube

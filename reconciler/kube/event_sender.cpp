@@ -71,7 +71,7 @@ Status EventSender::write(const Waiting& waiting, const EventSeries& series) {
                                                 .body = new_event(waiting.object, waiting.event,
                                                                   series, options_.node_name)};
   const auto body = body_of(http_.send(request));
-  if (!body) return std::unexpected(body.error());
+  RETURN_IF_ERROR(body);
   return {};
 }
 

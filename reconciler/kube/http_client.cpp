@@ -115,13 +115,12 @@ Status HttpClient::check_pause() const {
 }
 
 Status HttpClient::set_headers(const HttpRequest& request) {
-  auto token = read_token(options_);
-  if (!token) return std::unexpected(std::move(token.error()));
+  ASSIGN_OR_RETURN(auto token, read_token(options_));
   std::vector<std::string> headers{
       "Accept: " + request.accept,
       fmt::format("Content-Type: application/{}",
                   request.method == "PATCH" ? "merge-patch+json" : "json")};
-  if (!token->empty()) headers.push_back("Authorization: Bearer " + *token);
+  if (!token.empty()) headers.push_back("Authorization: Bearer " + token);
   headers_.reset();
   for (const std::string& header : headers) {
     curl_slist* const longer = curl_slist_append(headers_.get(), header.c_str());
@@ -203,8 +202,8 @@ Status HttpClient::finish() {
 Result<HttpResponse> HttpClient::send(const HttpRequest& request, const StreamHandler* handler) {
   if (!multi_) multi_.reset(curl_multi_init());
   if (!multi_ || !easy_) return fail(Code::kInternal, "libcurl cannot be used");
-  if (auto may = check_pause(); !may) return std::unexpected(std::move(may.error()));
-  if (auto ready = prepare(request); !ready) return std::unexpected(std::move(ready.error()));
+  RETURN_IF_ERROR(check_pause());
+  RETURN_IF_ERROR(prepare(request));
   Received received{.easy = easy_.get(), .handler = handler};
   curl_easy_setopt(easy_.get(), CURLOPT_HEADERFUNCTION, &receive_header);
   curl_easy_setopt(easy_.get(), CURLOPT_HEADERDATA, &received);

@@ -94,7 +94,7 @@ std::optional<Error> error_of(long status, std::string_view body) {
 }
 
 Result<std::string> body_of(Result<HttpResponse> response) {
-  if (!response) return std::unexpected(std::move(response.error()));
+  RETURN_IF_ERROR(response);
   if (auto error = error_of(response->status, response->body))
     return std::unexpected(std::move(*error));
   return std::move(response->body);

@@ -124,9 +124,8 @@ class KubeStore final : public VolumeStore {
   Result<LogicalVolume> send(const Key& key, const HttpRequest& request) {
     // One request at a time over one connection: a response takes milliseconds.
     const std::lock_guard lock{writer_mutex_};
-    const auto body = body_of(writer_.send(request));
-    if (!body) return std::unexpected(body.error());
-    return parse_object(key.group, *body);
+    ASSIGN_OR_RETURN(const auto body, body_of(writer_.send(request)));
+    return parse_object(key.group, body);
   }
 
   const KubeOptions options_;
@@ -151,9 +150,8 @@ class KubeStore final : public VolumeStore {
 }  // namespace
 
 Result<std::unique_ptr<VolumeStore>> open_kube_store(const KubeOptions& options) {
-  auto stop = StopSignal::open();
-  if (!stop) return std::unexpected(std::move(stop.error()));
-  return std::make_unique<KubeStore>(options, std::move(*stop));
+  ASSIGN_OR_RETURN(auto stop, StopSignal::open());
+  return std::make_unique<KubeStore>(options, std::move(stop));
 }
 
 }  // namespace lvmd::reconciler::kube

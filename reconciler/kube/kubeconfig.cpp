@@ -24,10 +24,8 @@ class Reader {
     const YAML::Node context = entry("contexts", current)["context"];
     if (!context.IsMap()) return wrong("there is no context {}", current);
     KubeOptions options;
-    if (auto read = read_cluster(text(context, "cluster"), options); !read)
-      return std::unexpected(std::move(read.error()));
-    if (auto read = read_user(text(context, "user"), options); !read)
-      return std::unexpected(std::move(read.error()));
+    RETURN_IF_ERROR(read_cluster(text(context, "cluster"), options));
+    RETURN_IF_ERROR(read_user(text(context, "user"), options));
     return options;
   }
 
@@ -77,7 +75,7 @@ class Reader {
     for (const char* const key : {"insecure-skip-tls-verify", "proxy-url", "tls-server-name"})
       if (const std::string value = text(cluster, key); !value.empty() && value != "false")
         return wrong("cluster {}: {} is not supported", name, key);
-    if (auto read = read_pem(cluster, "certificate-authority", options.ca); !read) return read;
+    RETURN_IF_ERROR(read_pem(cluster, "certificate-authority", options.ca));
     if (options.ca.is_empty()) return wrong("cluster {} has no certificate-authority", name);
     return {};
   }
@@ -93,9 +91,8 @@ class Reader {
     options.token = text(user, "token");
     if (const std::string file = text(user, "tokenFile"); !file.empty())
       options.token_file = folder_ / file;
-    if (auto read = read_pem(user, "client-certificate", options.client_certificate); !read)
-      return read;
-    if (auto read = read_pem(user, "client-key", options.client_key); !read) return read;
+    RETURN_IF_ERROR(read_pem(user, "client-certificate", options.client_certificate));
+    RETURN_IF_ERROR(read_pem(user, "client-key", options.client_key));
     if (options.client_certificate.is_empty() != options.client_key.is_empty())
       return wrong("user {} has only one of client-certificate and client-key", name);
     if (options.token.empty() && options.token_file.empty() && options.client_key.is_empty())

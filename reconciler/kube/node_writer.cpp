@@ -11,8 +11,7 @@ namespace lvmd::reconciler::kube {
 Status NodeWriter::publish(const Capacity& capacity) {
   const std::string path = node_path(node_name_);
   const StringMap wanted = capacity_annotations(capacity);
-  if (!annotations())
-    if (auto read = exchange({.path = path}); !read) return read;
+  if (!annotations()) RETURN_IF_ERROR(exchange({.path = path}));
   // The watch may have reported meanwhile that the Node was deleted.
   const StringMap found = annotations().value_or(StringMap{});
   if (found == wanted) return {};
@@ -61,11 +60,9 @@ std::optional<StringMap> NodeWriter::annotations() const {
 
 Status NodeWriter::exchange(const HttpRequest& request) {
   see_annotations(std::nullopt);
-  const auto body = body_of(http_.send(request));
-  if (!body) return std::unexpected(body.error());
-  auto annotations = parse_capacity(*body);
-  if (!annotations) return std::unexpected(std::move(annotations.error()));
-  see_annotations(std::move(*annotations));
+  ASSIGN_OR_RETURN(const auto body, body_of(http_.send(request)));
+  ASSIGN_OR_RETURN(auto annotations, parse_capacity(body));
+  see_annotations(std::move(annotations));
   return {};
 }
 

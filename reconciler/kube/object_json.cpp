@@ -109,9 +109,8 @@ Result<LogicalVolume> object_from_json(Group group, const json& object) {
 }
 
 Result<LogicalVolume> parse_object(Group group, std::string_view text) {
-  const auto object = parse_response(text);
-  if (!object) return std::unexpected(object.error());
-  return object_from_json(group, *object);
+  ASSIGN_OR_RETURN(const auto object, parse_response(text));
+  return object_from_json(group, object);
 }
 
 }  // namespace lvmd::reconciler::kube

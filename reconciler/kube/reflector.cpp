@@ -80,16 +80,14 @@ Status Reflector::list_pages() {
   handler_.begin_list();
   std::string continuation;
   do {
-    const auto body =
+    ASSIGN_OR_RETURN(
+        const auto body,
         checked(http_.send({.path = list_path(handler_.path(), selector_, continuation),
-                            .accept = accepted(handler_, "PartialObjectMetadataList")}));
-    if (!body) return std::unexpected(body.error());
-    auto page = parse_list(*body);
-    if (!page) return std::unexpected(std::move(page.error()));
-    for (const nlohmann::json& item : page->items)
-      if (auto taken = handler_.add_listed(item); !taken) return taken;
-    resource_version_ = std::move(page->resource_version);
-    continuation = std::move(page->continuation);
+                            .accept = accepted(handler_, "PartialObjectMetadataList")})));
+    ASSIGN_OR_RETURN(auto page, parse_list(body));
+    for (const nlohmann::json& item : page.items) RETURN_IF_ERROR(handler_.add_listed(item));
+    resource_version_ = std::move(page.resource_version);
+    continuation = std::move(page.continuation);
   } while (!continuation.empty());
   handler_.end_list();
   return {};
@@ -110,13 +108,10 @@ Status Reflector::list() {
 }
 
 Status Reflector::take(std::string_view line) {
-  auto event = parse_watch_event(line);
-  if (!event) return std::unexpected(std::move(event.error()));
-  if (event->kind == WatchEvent::Kind::kUpserted)
-    if (auto taken = handler_.put(event->object); !taken) return taken;
-  if (event->kind == WatchEvent::Kind::kDeleted)
-    if (auto taken = handler_.erase(event->object); !taken) return taken;
-  resource_version_ = std::move(event->resource_version);
+  ASSIGN_OR_RETURN(auto event, parse_watch_event(line));
+  if (event.kind == WatchEvent::Kind::kUpserted) RETURN_IF_ERROR(handler_.put(event.object));
+  if (event.kind == WatchEvent::Kind::kDeleted) RETURN_IF_ERROR(handler_.erase(event.object));
+  resource_version_ = std::move(event.resource_version);
   succeeded();
   return {};
 }
@@ -143,7 +138,7 @@ Status Reflector::watch() {
   // Possibly nothing has happened: only the next connection shows whether this one was dead.
   if (!response && response.error().code == Code::kDeadlineExceeded && is_open) return {};
   const auto ended = checked(std::move(response));
-  if (!ended) return std::unexpected(ended.error());
+  RETURN_IF_ERROR(ended);
   return {};
 }
 

@@ -60,7 +60,7 @@ class LocationReader {
     if (deadline < 0 || deadline > kLongestDeadline)
       return wrong("spec.deadlineSeconds {} is not between 0 and {}", deadline, kLongestDeadline);
     object.settings.deadline_seconds = static_cast<std::uint32_t>(deadline);
-    if (const Status located = locate(object); !located) return std::unexpected(located.error());
+    RETURN_IF_ERROR(locate(object));
     if (has_user(object.settings.location))
       return wrong("user and password must be in the secret, not in the address");
     if (object.secret_name.empty())
@@ -163,15 +163,13 @@ std::optional<std::string> content_name(std::string_view spec_name) {
 }
 
 Result<std::string> class_name_of(std::string_view content) {
-  const auto object = parse_response(content);
-  if (!object) return std::unexpected(object.error());
-  return string_member(member(*object, "spec"), "volumeSnapshotClassName");
+  ASSIGN_OR_RETURN(const auto object, parse_response(content));
+  return string_member(member(object, "spec"), "volumeSnapshotClassName");
 }
 
 Result<SnapshotClass> parse_snapshot_class(Group group, std::string_view text) {
-  const auto object = parse_response(text);
-  if (!object) return std::unexpected(object.error());
-  const json& parameters = member(*object, "parameters");
+  ASSIGN_OR_RETURN(const auto object, parse_response(text));
+  const json& parameters = member(object, "parameters");
   const auto parameter = [&](std::string_view name) {
     return string_member(parameters, fmt::format("{}/{}", to_string(group), name).c_str());
   };
@@ -181,37 +179,33 @@ Result<SnapshotClass> parse_snapshot_class(Group group, std::string_view text) {
 }
 
 Result<PersistentVolume> parse_persistent_volume(std::string_view text) {
-  const auto object = parse_response(text);
-  if (!object) return std::unexpected(object.error());
-  const json& claim = member(member(*object, "spec"), "claimRef");
+  ASSIGN_OR_RETURN(const auto object, parse_response(text));
+  const json& claim = member(member(object, "spec"), "claimRef");
   PersistentVolume volume{.claim_namespace = string_member(claim, "namespace"),
                           .claim_name = string_member(claim, "name")};
   if (volume.claim_namespace.empty() || volume.claim_name.empty())
     return fail(Code::kUnavailable, "PersistentVolume {} has no claim yet",
-                string_member(member(*object, "metadata"), "name"))
+                string_member(member(object, "metadata"), "name"))
         .because(own_reason::kNoClaim);
   return volume;
 }
 
 Result<LocationObject> parse_location(const LocationName& name, std::string_view text) {
-  const auto object = parse_response(text);
-  if (!object) return std::unexpected(object.error());
-  return LocationReader{name, member(*object, "spec")}.read();
+  ASSIGN_OR_RETURN(const auto object, parse_response(text));
+  return LocationReader{name, member(object, "spec")}.read();
 }
 
 Status add_secret(const LocationName& name, std::string_view text, LocationSettings& settings) {
-  const auto object = parse_response(text);
-  if (!object) return std::unexpected(object.error());
-  const json& data = member(*object, "data");
+  ASSIGN_OR_RETURN(const auto object, parse_response(text));
+  const json& data = member(object, "data");
   std::vector<std::pair<const char*, std::string*>> values{
       {"RESTIC_PASSWORD", &settings.credentials.password}};
   for (const auto& [key, field] : kCredentialTexts)
     values.emplace_back(key, &(settings.credentials.*field));
   values.emplace_back("ca.crt", &settings.ca_certificates);
   for (const auto& [key, target] : values) {
-    auto value = value_of(name, data, key);
-    if (!value) return std::unexpected(std::move(value.error()));
-    *target = std::move(*value);
+    ASSIGN_OR_RETURN(auto value, value_of(name, data, key));
+    *target = std::move(value);
   }
   if (settings.credentials.password.empty())
     return fail(Code::kFailedPrecondition,

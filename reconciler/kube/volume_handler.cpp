@@ -17,25 +17,22 @@ std::string VolumeHandler::field_selector() const { return "spec.nodeName=" + no
 Status VolumeHandler::add_listed(const nlohmann::json& object) {
   // Without a selector the list has the objects of every node. Only this node's are kept.
   if (string_member(member(object, "spec"), "nodeName") != node_name_) return {};
-  auto volume = object_from_json(group_, object);
-  if (!volume) return std::unexpected(std::move(volume.error()));
-  listed_.push_back(std::move(*volume));
+  ASSIGN_OR_RETURN(auto volume, object_from_json(group_, object));
+  listed_.push_back(std::move(volume));
   return {};
 }
 
 void VolumeHandler::end_list() { cache_.replace(group_, std::exchange(listed_, {})); }
 
 Status VolumeHandler::put(const nlohmann::json& object) {
-  const auto volume = object_from_json(group_, object);
-  if (!volume) return std::unexpected(volume.error());
-  cache_.put(*volume);
+  ASSIGN_OR_RETURN(const auto volume, object_from_json(group_, object));
+  cache_.put(volume);
   return {};
 }
 
 Status VolumeHandler::erase(const nlohmann::json& object) {
-  const auto volume = object_from_json(group_, object);
-  if (!volume) return std::unexpected(volume.error());
-  cache_.erase(volume->key);
+  ASSIGN_OR_RETURN(const auto volume, object_from_json(group_, object));
+  cache_.erase(volume.key);
   return {};
 }
 

@@ -20,12 +20,10 @@ Status visit_all_objects(HttpClient& http, Group group,
     const auto body =
         body_of(http.send({.path = list_path(volumes_path(group), "", continuation)}));
     if (!body && !continuation.empty()) return fail(Code::kUnavailable, "{}", body.error().message);
-    if (!body) return std::unexpected(body.error());
-    auto page = parse_list(*body);
-    if (!page) return std::unexpected(std::move(page.error()));
-    for (const nlohmann::json& object : page->items)
-      if (Status taken = take(object); !taken) return taken;
-    continuation = std::move(page->continuation);
+    RETURN_IF_ERROR(body);
+    ASSIGN_OR_RETURN(auto page, parse_list(*body));
+    for (const nlohmann::json& object : page.items) RETURN_IF_ERROR(take(object));
+    continuation = std::move(page.continuation);
   } while (!continuation.empty());
   return {};
 }
@@ -52,12 +50,11 @@ Result<std::vector<LogicalVolume>> list_copies(HttpClient& http, const Key& sour
   const Status listed =
       visit_all_objects(http, source.group, [&](const nlohmann::json& object) -> Status {
         if (string_member(member(object, "spec"), "source") != source.name) return {};
-        auto copy = object_from_json(source.group, object);
-        if (!copy) return std::unexpected(std::move(copy.error()));
-        copies.push_back(std::move(*copy));
+        ASSIGN_OR_RETURN(auto copy, object_from_json(source.group, object));
+        copies.push_back(std::move(copy));
         return {};
       });
-  if (!listed) return std::unexpected(listed.error());
+  RETURN_IF_ERROR(listed);
   return copies;
 }
 

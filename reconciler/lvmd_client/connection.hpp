@@ -51,7 +51,7 @@ class Connection {
         if (!value.empty()) context.AddMetadata(key, value);
       return (stub.*method)(&context, request, &response);
     });
-    if (!called) return std::unexpected(called.error());
+    RETURN_IF_ERROR(called);
     return response;
   }
 

@@ -91,53 +91,46 @@ class LvmdClient final : public VolumeService {
         owners_(lvmd_.stub<v1::OwnerService>()) {}
 
   Result<std::vector<ClassGroup>> classes(const std::string& name) override {
-    const auto all = list_all();
-    if (!all) return std::unexpected(all.error());
-    if (*all) return usable_classes(**all, name);
-    const auto state = state_now();
-    if (!state) return std::unexpected(state.error());
+    ASSIGN_OR_RETURN(const auto all, list_all());
+    if (all) return usable_classes(*all, name);
+    ASSIGN_OR_RETURN(const auto state, state_now());
     std::vector<ClassGroup> classes;
-    for (const auto& item : state->items()) {
-      auto group = group_of({.name = name, .device_class = item.device_class()});
-      if (!group) return std::unexpected(std::move(group.error()));
-      classes.push_back(std::move(*group));
+    for (const auto& item : state.items()) {
+      ASSIGN_OR_RETURN(auto group, group_of({.name = name, .device_class = item.device_class()}));
+      classes.push_back(std::move(group));
     }
     return classes;
   }
 
   Result<std::optional<Bytes>> find(const VolumeName& volume) override {
-    const auto listed = list(volume.device_class);
-    if (!listed) return std::unexpected(listed.error());
-    const proto::LogicalVolume* const found = find_by_name(*listed, volume.name);
+    ASSIGN_OR_RETURN(const auto listed, list(volume.device_class));
+    const proto::LogicalVolume* const found = find_by_name(listed, volume.name);
     if (found == nullptr) return std::nullopt;
     return Bytes{found->size_bytes()};
   }
 
   Result<std::string> default_class() override {
-    const auto all = list_all();
-    if (!all) return std::unexpected(all.error());
-    if (*all)
-      for (const v1::ClassState& state : (*all)->classes())
+    ASSIGN_OR_RETURN(const auto all, list_all());
+    if (all)
+      for (const v1::ClassState& state : all->classes())
         if (state.is_default()) return state.name();
     return std::string{};
   }
 
   Result<Inventory> inventory() override {
-    const auto all = list_all();
-    if (!all) return std::unexpected(all.error());
-    if (*all) return to_inventory(**all);
-    const auto state = state_now();
-    if (!state) return std::unexpected(state.error());
+    ASSIGN_OR_RETURN(const auto all, list_all());
+    if (all) return to_inventory(*all);
+    ASSIGN_OR_RETURN(const auto state, state_now());
     // The default class last: its volumes are already listed if the class has another name.
     std::vector<std::string> classes;
-    for (const auto& item : state->items()) classes.push_back(item.device_class());
+    for (const auto& item : state.items()) classes.push_back(item.device_class());
     classes.emplace_back();
     Inventory inventory;
     std::set<std::string> paths;
     for (const std::string& device_class : classes) {
       const auto listed = list(device_class);
       if (!listed && is_unusable_class(listed.error())) continue;
-      if (!listed) return std::unexpected(listed.error());
+      RETURN_IF_ERROR(listed);
       inventory.classes.insert(device_class);
       for (const auto& volume : listed->volumes())
         if (paths.insert(volume.path()).second)
@@ -154,10 +147,9 @@ class LvmdClient final : public VolumeService {
     auto request = request_about<proto::CreateLVRequest>(volume);
     request.set_lvcreate_option_class(option_class);
     request.set_size_bytes(size.value);
-    const auto created = lvmd_.call(*volumes_, &Volumes::CreateLV, request,
-                                    {{kOwnerKey, owner}, {kRestoreKey, restore}});
-    if (!created) return std::unexpected(created.error());
-    return Bytes{created->volume().size_bytes()};
+    ASSIGN_OR_RETURN(const auto created, lvmd_.call(*volumes_, &Volumes::CreateLV, request,
+                                                    {{kOwnerKey, owner}, {kRestoreKey, restore}}));
+    return Bytes{created.volume().size_bytes()};
   }
 
   Result<Bytes> create_snapshot(const VolumeName& volume, const std::string& source,
@@ -167,18 +159,16 @@ class LvmdClient final : public VolumeService {
     request.set_source_volume(source);
     request.set_access_type(access_type);
     request.set_size_bytes(size.value);
-    const auto created =
-        lvmd_.call(*volumes_, &Volumes::CreateLVSnapshot, request, {{kOwnerKey, owner}});
-    if (!created) return std::unexpected(created.error());
-    return Bytes{created->snapshot().size_bytes()};
+    ASSIGN_OR_RETURN(const auto created, lvmd_.call(*volumes_, &Volumes::CreateLVSnapshot, request,
+                                                    {{kOwnerKey, owner}}));
+    return Bytes{created.snapshot().size_bytes()};
   }
 
   Result<Bytes> resize(const VolumeName& volume, Bytes size) override {
     auto request = request_about<proto::ResizeLVRequest>(volume);
     request.set_size_bytes(size.value);
-    const auto resized = lvmd_.call(*volumes_, &Volumes::ResizeLV, request);
-    if (!resized) return std::unexpected(resized.error());
-    return Bytes{resized->size_bytes()};
+    ASSIGN_OR_RETURN(const auto resized, lvmd_.call(*volumes_, &Volumes::ResizeLV, request));
+    return Bytes{resized.size_bytes()};
   }
 
   Status set_owner(const VolumeName& volume, const std::string& owner) override {
@@ -207,7 +197,7 @@ class LvmdClient final : public VolumeService {
 
   template <typename Response>
   static Status status_of(const Result<Response>& called) {
-    if (!called) return std::unexpected(called.error());
+    RETURN_IF_ERROR(called);
     return {};
   }
 
@@ -228,7 +218,7 @@ class LvmdClient final : public VolumeService {
       static_cast<void>(stream->Finish());  // Cancelled by this client.
       return grpc::Status::OK;
     });
-    if (!watched) return std::unexpected(watched.error());
+    RETURN_IF_ERROR(watched);
     return state;
   }
 
@@ -242,12 +232,11 @@ class LvmdClient final : public VolumeService {
   // [P-MSG-7]; nothing else of TopoLVM's protocol does.
   // docs/adr/0009-class-of-a-volume-group.md
   Result<ClassGroup> group_of(const VolumeName& volume) {
-    const auto listed = list(volume.device_class);
-    if (!listed) return std::unexpected(listed.error());
+    ASSIGN_OR_RETURN(const auto listed, list(volume.device_class));
     ClassGroup group{.device_class = volume.device_class,
                      .volume_group = {},
-                     .has_volume = find_by_name(*listed, volume.name) != nullptr};
-    if (listed->volumes_size() > 0) group.volume_group = group_in_path(listed->volumes(0).path());
+                     .has_volume = find_by_name(listed, volume.name) != nullptr};
+    if (listed.volumes_size() > 0) group.volume_group = group_in_path(listed.volumes(0).path());
     if (group.volume_group.empty())
       return fail(Code::kFailedPrecondition,
                   "lvmd does not report the volume group of device class {}: write the intended "

@@ -114,7 +114,7 @@ class TransferClient final : public TransferService {
     name.set_operation(v1::OPERATION_CHECK);
     name.set_id(id);
     const Status watched = follow(name, [&last](const Transfer& state) { last = state; });
-    if (!watched) return std::unexpected(watched.error());
+    RETURN_IF_ERROR(watched);
     if (!has_ended(*last)) return fail(Code::kUnavailable, "lvmd no longer reports check {}", id);
     return last;
   }
@@ -172,9 +172,8 @@ class TransferClient final : public TransferService {
 
   template <typename Method, typename Request>
   Result<Transfer> call(Method method, const Request& request) {
-    const auto transfer = lvmd_.call(*transfers_, method, request);
-    if (!transfer) return std::unexpected(transfer.error());
-    return transfer_from(*transfer);
+    ASSIGN_OR_RETURN(const auto transfer, lvmd_.call(*transfers_, method, request));
+    return transfer_from(transfer);
   }
 
   Connection lvmd_;

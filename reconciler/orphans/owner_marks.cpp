@@ -21,7 +21,7 @@ bool still_has_volume(VolumeStore& store, const Claim& claim) {
 Status mark(VolumeStore& store, VolumeService& service, const ListedVolume& volume,
             const Claim& claim, const std::string& owner) {
   const VolumeName name{.name = volume.name, .device_class = volume.device_class};
-  if (auto marked = service.set_owner(name, owner); !marked) return marked;
+  RETURN_IF_ERROR(service.set_owner(name, owner));
   // The object may have been abandoned, and its mark cleared, just before the mark was set.
   if (still_has_volume(store, claim)) return {};
   return service.set_owner(name, std::string{});

@@ -115,13 +115,11 @@ void BackupLocationController::check(const BackupLocation& location, Known& know
 
 // The credentials are read here, and sent with the request [R-ONLINE-9].
 Result<Transfer> BackupLocationController::run_check(const BackupLocation& location) {
-  auto opened = catalog_.open_location({}, location.name);
-  if (!opened) return std::unexpected(std::move(opened.error()));
-  opened->deadline_seconds =
-      static_cast<std::uint32_t>(std::chrono::seconds{kLongestCheck}.count());
-  std::string repository = check_repository(opened->location);
+  ASSIGN_OR_RETURN(auto opened, catalog_.open_location({}, location.name));
+  opened.deadline_seconds = static_cast<std::uint32_t>(std::chrono::seconds{kLongestCheck}.count());
+  std::string repository = check_repository(opened.location);
   return transfers_.check(location.uid,
-                          {.location = std::move(repository), .settings = std::move(*opened)});
+                          {.location = std::move(repository), .settings = std::move(opened)});
 }
 
 void BackupLocationController::write(const BackupLocation& location,

@@ -47,35 +47,30 @@ template <>
 Status SnapshotController::run(const FindSnapshotClass& step, const VolumeController& volume) {
   // The plan requests the source's class only when there is a source.
   const LogicalVolume& snapshot = step.of_source && volume.source() ? *volume.source() : object();
-  auto found = services_.catalog->find_class(snapshot);
-  if (!found) return std::unexpected(std::move(found.error()));
+  ASSIGN_OR_RETURN(auto found, services_.catalog->find_class(snapshot));
   auto& result = step.of_source ? observed_.source_class : observed_.own_class;
-  result = LookedUp<SnapshotClass>{std::move(*found)};
+  result = LookedUp<SnapshotClass>{std::move(found)};
   return {};
 }
 
 template <>
 Status SnapshotController::run(const FindPersistentVolume& step,
                                const VolumeController& /*volume*/) {
-  auto found = services_.catalog->find_persistent_volume(step.name);
-  if (!found) return std::unexpected(std::move(found.error()));
-  observed_.persistent_volume = LookedUp<PersistentVolume>{std::move(*found)};
+  ASSIGN_OR_RETURN(auto found, services_.catalog->find_persistent_volume(step.name));
+  observed_.persistent_volume = LookedUp<PersistentVolume>{std::move(found)};
   return {};
 }
 
 template <>
 Status SnapshotController::run(const FindBackupLocation& step, const VolumeController& /*volume*/) {
-  auto settings = services_.catalog->open_location(object(), step.storage);
-  if (!settings) return std::unexpected(std::move(settings.error()));
-  observed_.location_base = std::move(settings->location);
+  ASSIGN_OR_RETURN(auto settings, services_.catalog->open_location(object(), step.storage));
+  observed_.location_base = std::move(settings.location);
   return {};
 }
 
 template <>
 Status SnapshotController::run(const FindCopies& /*step*/, const VolumeController& /*volume*/) {
-  auto found = store_.copies_of(object());
-  if (!found) return std::unexpected(std::move(found.error()));
-  observed_.copies = std::move(*found);
+  ASSIGN_OR_RETURN(observed_.copies, store_.copies_of(object()));
   return {};
 }
 
@@ -102,13 +97,12 @@ Status SnapshotController::run(const DeleteBackup& /*step*/, const VolumeControl
 // [R-ONLINE-9]: the credentials are read here, and sent with the request.
 Status SnapshotController::start(const VolumeController& volume, Operation operation) {
   const SnapshotStatus& snapshot = *object().status.snapshot;
-  auto settings = services_.catalog->open_location(object(), snapshot.storage);
-  if (!settings) return std::unexpected(std::move(settings.error()));
+  ASSIGN_OR_RETURN(auto settings, services_.catalog->open_location(object(), snapshot.storage));
   const bool needs_snapshot = operation == Operation::kRestore && snapshot.backup_id.empty();
   auto transfer = services_.transfers->start(
       operation, {.id = object().uid,
                   .volume = volume.name(),
-                  .repository = {.location = snapshot.repository, .settings = std::move(*settings)},
+                  .repository = {.location = snapshot.repository, .settings = std::move(settings)},
                   .snapshot_id = needs_snapshot ? snapshot.snapshot_id : std::string{},
                   .backup_id = snapshot.backup_id});
   // The same transfer with other arguments, because its location was changed meanwhile: it is still
@@ -140,7 +134,7 @@ Status SnapshotController::keep_state(Result<Transfer> transfer) {
 }
 
 Status SnapshotController::keep(Result<Transfer> transfer) {
-  if (!transfer) return std::unexpected(std::move(transfer.error()));
+  RETURN_IF_ERROR(transfer);
   observed_.transfer = std::move(*transfer);
   observed_.transfer_unknown = false;
   return {};
@@ -157,8 +151,7 @@ Status SnapshotController::run(const AwaitRetry& /*step*/, const VolumeControlle
 template <>
 Status SnapshotController::run(const RemoveSnapshotVolume& /*step*/,
                                const VolumeController& volume) {
-  if (Status removed = remove_everywhere(service_, volume.name(), object().key); !removed)
-    return removed;
+  RETURN_IF_ERROR(remove_everywhere(service_, volume.name(), object().key));
   observed_.cleaned = true;
   return {};
 }

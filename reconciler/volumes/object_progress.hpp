@@ -35,7 +35,7 @@ struct ObjectProgress {
 
   // The same with the result of a write.
   [[nodiscard]] Status replace(Result<LogicalVolume> written) {
-    if (!written) return std::unexpected(std::move(written.error()));
+    RETURN_IF_ERROR(written);
     replace(std::move(*written));
     return {};
   }

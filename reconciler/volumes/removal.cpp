@@ -14,12 +14,11 @@ namespace {
 // The name is a UUID, so it is unique.
 Result<std::optional<ListedVolume>> find_anywhere(VolumeService& service,
                                                   const std::string& volume) {
-  const auto inventory = service.inventory();
-  if (!inventory) return std::unexpected(inventory.error());
-  const auto found = std::ranges::find(inventory->volumes, volume, &ListedVolume::name);
-  if (found != inventory->volumes.end()) return *found;
-  if (inventory->unusable.empty()) return std::nullopt;
-  const UnusableClass& hidden = inventory->unusable.front();
+  ASSIGN_OR_RETURN(const auto inventory, service.inventory());
+  const auto found = std::ranges::find(inventory.volumes, volume, &ListedVolume::name);
+  if (found != inventory.volumes.end()) return *found;
+  if (inventory.unusable.empty()) return std::nullopt;
+  const UnusableClass& hidden = inventory.unusable.front();
   return fail(Code::kUnavailable,
               "volume {} may be in device class {}, which cannot be read: {}. The object stays "
               "until that class is usable, or until it is removed from lvmd.yaml",
@@ -34,10 +33,9 @@ Status remove_everywhere(VolumeService& service, const VolumeName& volume, const
   if (removed || removed.error().code != Code::kNotFound ||
       removed.error().reason == reason::kUnknownDeviceClass)
     return removed;
-  const auto found = find_anywhere(service, volume.name);
-  if (!found) return std::unexpected(found.error());
-  if (!*found) return {};
-  const ListedVolume& listed = **found;
+  ASSIGN_OR_RETURN(const auto found, find_anywhere(service, volume.name));
+  if (!found) return {};
+  const ListedVolume& listed = *found;
   log::warning(fmt::format(
       "{}: its volume is not in class \"{}\" but in class \"{}\", as {}: removing it there",
       to_string(object), volume.device_class, listed.device_class, listed.path));
@@ -49,11 +47,10 @@ Status remove_everywhere(VolumeService& service, const VolumeName& volume, const
 }
 
 Status clear_owner(VolumeService& service, const std::string& volume) {
-  const auto found = find_anywhere(service, volume);
-  if (!found) return std::unexpected(found.error());
-  if (!*found || (*found)->owner.empty()) return {};
+  ASSIGN_OR_RETURN(const auto found, find_anywhere(service, volume));
+  if (!found || found->owner.empty()) return {};
   Status cleared =
-      service.set_owner({.name = volume, .device_class = (*found)->device_class}, std::string{});
+      service.set_owner({.name = volume, .device_class = found->device_class}, std::string{});
   if (!cleared && cleared.error().reason == reason::kVolumeNotFound) return {};
   return cleared;
 }

@@ -53,10 +53,9 @@ Status VolumeController::run(const AddFinalizer& step) {
 template <>
 Status VolumeController::run(const FindClasses& /*step*/) {
   if (object().spec.vg_name.empty()) return find_default_class();
-  const auto found = service_.classes(object().uid);
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, service_.classes(object().uid));
   observed_.classes.emplace();
-  for (const ClassGroup& entry : *found)
+  for (const ClassGroup& entry : found)
     if (entry.volume_group == object().spec.vg_name)
       observed_.classes->push_back({.name = entry.device_class, .has_volume = entry.has_volume});
   return {};
@@ -65,19 +64,17 @@ Status VolumeController::run(const FindClasses& /*step*/) {
 // The class is fixed before the volume is created: two volumes must not result when the default
 // moves to another class [R-CREATE-8].
 Status VolumeController::find_default_class() {
-  const auto found = service_.default_class();
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, service_.default_class());
   observed_.classes.emplace();
-  if (!found->empty()) observed_.classes->push_back({.name = *found});
+  if (!found.empty()) observed_.classes->push_back({.name = found});
   return {};
 }
 
 template <>
 Status VolumeController::run(const LookUp& /*step*/) {
-  const auto found = service_.find(name());
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, service_.find(name()));
   observed_.looked_up = true;
-  observed_.size = *found;
+  observed_.size = found;
   return {};
 }
 
@@ -105,7 +102,7 @@ Status VolumeController::run(const Unmet& step) {
 }
 
 Status VolumeController::created(const Result<Bytes>& size) {
-  if (!size) return std::unexpected(size.error());
+  RETURN_IF_ERROR(size);
   observed_.size = *size;
   created_ = true;
   return {};
@@ -125,9 +122,7 @@ Status VolumeController::run(const CreateSnapshot& step) {
 
 template <>
 Status VolumeController::run(const Resize& step) {
-  const auto size = service_.resize(name(), step.size);
-  if (!size) return std::unexpected(size.error());
-  observed_.size = *size;
+  ASSIGN_OR_RETURN(observed_.size, service_.resize(name(), step.size));
   return {};
 }
 
@@ -139,14 +134,14 @@ Status VolumeController::run(const BeginRemoval& /*step*/) {
 // [R-DELETE-2]
 template <>
 Status VolumeController::run(const Remove& /*step*/) {
-  if (Status removed = remove_everywhere(service_, name(), object().key); !removed) return removed;
+  RETURN_IF_ERROR(remove_everywhere(service_, name(), object().key));
   observed_.removed = true;
   return {};
 }
 
 template <>
 Status VolumeController::run(const RemoveFinalizer& /*step*/) {
-  if (Status released = store_.remove_finalizer(object()); !released) return released;
+  RETURN_IF_ERROR(store_.remove_finalizer(object()));
   store_.record_event(object(), deleted_event(object()));
   return {};
 }
@@ -154,14 +149,14 @@ Status VolumeController::run(const RemoveFinalizer& /*step*/) {
 // [R-DELETE-5]
 template <>
 Status VolumeController::run(const ClearOwner& /*step*/) {
-  if (Status cleared = clear_owner(service_, object().uid); !cleared) return cleared;
+  RETURN_IF_ERROR(clear_owner(service_, object().uid));
   observed_.owner_cleared = true;
   return {};
 }
 
 template <>
 Status VolumeController::run(const Abandon& /*step*/) {
-  if (Status released = store_.remove_finalizer(object()); !released) return released;
+  RETURN_IF_ERROR(store_.remove_finalizer(object()));
   const Event event = abandoned_event(object());
   log::warning(fmt::format("{}: {}", to_string(object().key), event.message));
   store_.record_event(object(), event);

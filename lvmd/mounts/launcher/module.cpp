@@ -91,10 +91,10 @@ class SupervisorModule final : public supervisor::Module {
     if (stopping_)
       return fail(Code::kUnavailable, "lvmd is stopping: try again when it is back")
           .because(reason::kStopping);
-    const auto checked = checked_mount_job(
-        job, {.roots = roots_, .volume_groups = volume_groups_, .kubelet = kubelet_});
-    if (!checked) return std::unexpected(checked.error());
-    return mounters_.start(*checked);
+    ASSIGN_OR_RETURN(const auto checked, checked_mount_job(job, {.roots = roots_,
+                                                                 .volume_groups = volume_groups_,
+                                                                 .kubelet = kubelet_}));
+    return mounters_.start(checked);
   }
 
   supervisor::Host& host_;
@@ -110,9 +110,9 @@ class SupervisorModule final : public supervisor::Module {
 
 Result<std::unique_ptr<supervisor::Module>> make_supervisor_module(
     const supervisor::ModuleContext& context, supervisor::Host& host) {
-  auto program = supervisor::ProgramFile::open(context.program_directory + "/lvmd-mounter");
-  if (!program) return std::unexpected(program.error());
-  return std::make_unique<SupervisorModule>(context, host, std::move(*program));
+  ASSIGN_OR_RETURN(auto program,
+                   supervisor::ProgramFile::open(context.program_directory + "/lvmd-mounter"));
+  return std::make_unique<SupervisorModule>(context, host, std::move(program));
 }
 
 }  // namespace lvmd::mounts

@@ -28,12 +28,12 @@ Status check_target(std::string_view field, const std::string& target, Words roo
 }
 
 Status check_mount(const internal::MountVolume& mount, Words roots, Words volume_groups) {
-  if (auto valid = check_device(mount.device(), volume_groups); !valid) return valid;
-  if (auto valid = check_target("target", mount.target(), roots); !valid) return valid;
+  RETURN_IF_ERROR(check_device(mount.device(), volume_groups));
+  RETURN_IF_ERROR(check_target("target", mount.target(), roots));
   if (!mount.fs_type().empty())
-    if (auto valid = model::check_file_system("fs_type", mount.fs_type()); !valid) return valid;
+    RETURN_IF_ERROR(model::check_file_system("fs_type", mount.fs_type()));
   for (const std::string& option : mount.options())
-    if (auto valid = model::check_mount_option("options", option); !valid) return valid;
+    RETURN_IF_ERROR(model::check_mount_option("options", option));
   if (mount.format() && (mount.fs_type().empty() || !mount.bind_from().empty()))
     return fail(Code::kInvalidArgument, "format without fs_type, or with bind_from");
   if (mount.bind_from().empty()) return {};
@@ -44,9 +44,8 @@ Status check_mount(const internal::MountVolume& mount, Words roots, Words volume
 Status check_kubelet(const internal::KubeletTarget& message, const JobLimits& limits,
                      std::initializer_list<model::TargetKind> kinds) {
   if (!limits.kubelet) return fail(Code::kInvalidArgument, "lvmd.yaml has no csi section");
-  const auto target = ipc::from_proto(message);
-  if (!target) return std::unexpected(target.error());
-  if (std::ranges::find(kinds, target->kind) == kinds.end())
+  ASSIGN_OR_RETURN(const auto target, ipc::from_proto(message));
+  if (std::ranges::find(kinds, target.kind) == kinds.end())
     return fail(Code::kInvalidArgument, "a target of kubelet has the wrong kind for this job");
   return {};
 }
@@ -66,7 +65,7 @@ Status check_unmount(const internal::UnmountVolume& unmount, const JobLimits& li
 
 Status check_usage(const internal::GetUsage& usage, const JobLimits& limits) {
   using enum model::TargetKind;
-  if (auto valid = check_device(usage.device(), limits.volume_groups); !valid) return valid;
+  RETURN_IF_ERROR(check_device(usage.device(), limits.volume_groups));
   if (usage.has_kubelet_target() && !usage.target().empty())
     return fail(Code::kInvalidArgument, "both a target and a target of kubelet");
   if (usage.has_kubelet_target())
@@ -76,8 +75,7 @@ Status check_usage(const internal::GetUsage& usage, const JobLimits& limits) {
 
 Status check_flags(const google::protobuf::RepeatedPtrField<std::string>& flags,
                    const std::string& fs_type, const model::KubeletRoot& kubelet) {
-  if (!fs_type.empty())
-    if (auto valid = model::check_file_system("fs_type", fs_type); !valid) return valid;
+  if (!fs_type.empty()) RETURN_IF_ERROR(model::check_file_system("fs_type", fs_type));
   const std::vector<std::string> list{flags.begin(), flags.end()};
   const auto options = model::parse_csi_options(list, fs_type, kubelet.extra_mount_options);
   return options ? Status{} : std::unexpected(options.error());
@@ -85,24 +83,19 @@ Status check_flags(const google::protobuf::RepeatedPtrField<std::string>& flags,
 
 Status check_stage(const internal::StageVolume& stage, const JobLimits& limits) {
   using model::TargetKind;
-  if (auto valid = check_device(stage.device(), limits.volume_groups); !valid) return valid;
-  if (auto valid =
-          check_kubelet(stage.target(), limits, {TargetKind::kStaging, TargetKind::kBlockStaging});
-      !valid)
-    return valid;
+  RETURN_IF_ERROR(check_device(stage.device(), limits.volume_groups));
+  RETURN_IF_ERROR(
+      check_kubelet(stage.target(), limits, {TargetKind::kStaging, TargetKind::kBlockStaging}));
   return check_flags(stage.mount_flags(), stage.fs_type(), *limits.kubelet);
 }
 
 Status check_publish(const internal::PublishVolume& publish, const JobLimits& limits) {
   using model::TargetKind;
-  if (auto valid = check_device(publish.device(), limits.volume_groups); !valid) return valid;
-  if (auto valid =
-          check_kubelet(publish.target(), limits, {TargetKind::kPodMount, TargetKind::kPodDevice});
-      !valid)
-    return valid;
+  RETURN_IF_ERROR(check_device(publish.device(), limits.volume_groups));
+  RETURN_IF_ERROR(
+      check_kubelet(publish.target(), limits, {TargetKind::kPodMount, TargetKind::kPodDevice}));
   if (publish.target().kind() == internal::KubeletTarget::POD_MOUNT) {
-    if (auto valid = check_kubelet(publish.staging(), limits, {TargetKind::kStaging}); !valid)
-      return valid;
+    RETURN_IF_ERROR(check_kubelet(publish.staging(), limits, {TargetKind::kStaging}));
     return check_flags(publish.mount_flags(), publish.fs_type(), *limits.kubelet);
   }
   if (publish.has_staging() || !publish.fs_type().empty() || !publish.mount_flags().empty())
@@ -123,7 +116,7 @@ Result<internal::MountJob> checked_mount_job(const internal::MountJob& job,
   if (job.has_usage()) valid = check_usage(job.usage(), limits);
   if (job.has_stage()) valid = check_stage(job.stage(), limits);
   if (job.has_publish()) valid = check_publish(job.publish(), limits);
-  if (!valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(valid);
   internal::MountJob checked = job;
   checked.mutable_roots()->Assign(roots.begin(), roots.end());
   checked.clear_kubelet();

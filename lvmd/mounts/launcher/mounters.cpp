@@ -29,11 +29,10 @@ Result<ipc::Channel> Mounters::start(const internal::MountJob& job) {
     if (child.control.send(versioned)) return std::move(child.control);
     // Something has killed it: reap() logs that. Another one takes its place.
   }
-  auto child = spawn();
-  if (!child) return std::unexpected(child.error());
-  running_.push_back(child->pid);
-  if (auto sent = child->control.send(versioned); !sent) return std::unexpected(sent.error());
-  return std::move(child->control);
+  ASSIGN_OR_RETURN(auto child, spawn());
+  running_.push_back(child.pid);
+  RETURN_IF_ERROR(child.control.send(versioned));
+  return std::move(child.control);
 }
 
 void Mounters::refill() {

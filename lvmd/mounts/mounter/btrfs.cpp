@@ -83,9 +83,8 @@ Result<bool> set_fsid(const OpenVolume& volume, NewFsid kind) {
   const UniqueFd fd{::open(volume.path.c_str(), O_RDWR | O_EXCL | O_CLOEXEC)};
   if (!fd && errno == EBUSY) return false;
   if (!fd) return fail_errno(errno, volume.path);
-  auto read = read_at(fd.get(), kSuperblock, kSuperblockSize, volume.path);
-  if (!read) return std::unexpected(read.error());
-  std::string& superblock = *read;
+  ASSIGN_OR_RETURN(auto read, read_at(fd.get(), kSuperblock, kSuperblockSize, volume.path));
+  std::string& superblock = read;
   std::string fsid = fsid_for(volume.uuid);
   if (kind == NewFsid::kRandom && ::getentropy(fsid.data(), fsid.size()) != 0)
     return fail_errno(errno, "getentropy");
@@ -102,16 +101,14 @@ Result<bool> set_fsid(const OpenVolume& volume, NewFsid kind) {
   }
   superblock.replace(kFsid, fsid.size(), fsid);
   superblock.replace(0, sizeof(std::uint32_t), checksum(superblock.substr(kFsid)));
-  if (auto written = write_all_at(fd.get(), superblock, kSuperblock, volume.path); !written)
-    return std::unexpected(written.error());
+  RETURN_IF_ERROR(write_all_at(fd.get(), superblock, kSuperblock, volume.path));
   if (::fsync(fd.get()) != 0) return fail_errno(errno, volume.path);
   return true;
 }
 
 Result<FileSystemSize> measure(const MountedFileSystem& mounted) {
-  const auto found = member(mounted);
-  if (!found) return std::unexpected(found.error());
-  return found->size;
+  ASSIGN_OR_RETURN(const auto found, member(mounted));
+  return found.size;
 }
 
 int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {
@@ -130,10 +127,9 @@ int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {
 Result<std::array<std::uint64_t, kErrorKinds.size()>> device_errors(
     const MountedFileSystem& mounted) {
   static_assert(kErrorKinds.size() == BTRFS_DEV_STAT_VALUES_MAX);
-  const auto found = member(mounted);
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, member(mounted));
   btrfs_ioctl_get_dev_stats stats{};
-  stats.devid = found->id;
+  stats.devid = found.id;
   stats.nr_items = kErrorKinds.size();
   if (::ioctl(mounted.directory, BTRFS_IOC_GET_DEV_STATS, &stats) != 0)
     return fail_errno(errno, "errors of the btrfs on volume " + mounted.volume.name);

@@ -24,14 +24,13 @@ bool is_held_exclusively(const OpenVolume& volume) {
 }
 
 Status run_e2fsck(const OpenVolume& volume) {
-  const auto done = probe::run_program({"e2fsck", "-p", volume.path});
-  if (!done) return std::unexpected(done.error());
-  const ExitStatus& status = done->status;
+  ASSIGN_OR_RETURN(const auto done, probe::run_program({"e2fsck", "-p", volume.path}));
+  const ExitStatus& status = done.status;
   if (status.succeeded() || (status.signal == 0 && status.code == kRepaired)) return {};
   return fail(Code::kFailedPrecondition,
               "the ext4 of volume {} is damaged, and e2fsck -p {}: {}. Run e2fsck {} by hand, or "
               "restore the volume from a backup",
-              volume.name, describe(status), done->output, volume.path)
+              volume.name, describe(status), done.output, volume.path)
       .because(reason::kFileSystemDamaged);
 }
 
@@ -41,9 +40,8 @@ Status check_before_mount(const OpenVolume& volume, std::string_view fs_type) {
   if (fs_type != "ext4" || volume.read_only) return {};
   const auto end = std::chrono::steady_clock::now() + kFormatPatience;
   for (;;) {
-    const auto superblock = ext4::read_superblock(volume);
-    if (!superblock) return std::unexpected(superblock.error());
-    if (!ext4::asks_for_check(*superblock)) return {};
+    ASSIGN_OR_RETURN(const auto superblock, ext4::read_superblock(volume));
+    if (!ext4::asks_for_check(superblock)) return {};
     if (!is_held_exclusively(volume)) break;
     // It may be the e2fsck of a mounter that died: then the superblock changes when it ends.
     if (std::chrono::steady_clock::now() >= end)
@@ -59,16 +57,14 @@ Status check_before_mount(const OpenVolume& volume, std::string_view fs_type) {
 }
 
 Status enable_project_quota(const OpenVolume& volume) {
-  const auto superblock = ext4::read_superblock(volume);
-  if (!superblock) return std::unexpected(superblock.error());
-  if (ext4::has_projects(*superblock)) return {};
-  const auto done =
-      probe::run_program({"tune2fs", "-O", "project,quota", "-Q", "prjquota", volume.path});
-  if (!done) return std::unexpected(done.error());
-  if (done->status.succeeded()) return {};
+  ASSIGN_OR_RETURN(const auto superblock, ext4::read_superblock(volume));
+  if (ext4::has_projects(superblock)) return {};
+  ASSIGN_OR_RETURN(const auto done, probe::run_program({"tune2fs", "-O", "project,quota", "-Q",
+                                                        "prjquota", volume.path}));
+  if (done.status.succeeded()) return {};
   return fail(Code::kFailedPrecondition,
               "the ext4 of volume {} cannot have the mount option prjquota: tune2fs {}: {}",
-              volume.name, describe(done->status), done->output)
+              volume.name, describe(done.status), done.output)
       .because(reason::kMountRefused);
 }
 

@@ -34,10 +34,9 @@ Result<std::optional<probe::NotBlank>> patiently_why_not_blank(const OpenVolume&
 
 // The type is empty when the volume has no signature.
 Result<Content> content(const OpenVolume& volume, const std::string& wanted) {
-  const auto found = probe::leading_signatures(volume.path);
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, probe::leading_signatures(volume.path));
   std::set<std::string> types;
-  for (const probe::Signature& signature : *found) types.insert(model::driver_of(signature.type));
+  for (const probe::Signature& signature : found) types.insert(model::driver_of(signature.type));
   if (types.empty()) return Content{};
   // The files of an XFS can lie in its first MiB, and look like anything.
   if (volume.content.mode != model::VolumeMode::kBlock && types.contains(volume.content.fs_type))
@@ -98,9 +97,8 @@ Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& s
   if (volume.content.was_used()) return used_before(volume, volume.content.fs_type, spec);
   // A volume that lvmd has created on used extents can have such a copy too.
   if (volume.adopted) {
-    const auto lost = probe::find_backup_superblock(volume.fd.get(), volume.path);
-    if (!lost) return std::unexpected(lost.error());
-    if (!lost->empty()) return used_before(volume, *lost, spec);
+    ASSIGN_OR_RETURN(const auto lost, probe::find_backup_superblock(volume.fd.get(), volume.path));
+    if (!lost.empty()) return used_before(volume, lost, spec);
   }
   if (spec.format_as.empty())
     return fail(Code::kFailedPrecondition,
@@ -111,21 +109,19 @@ Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& s
                 "volume {} is blank and read-only: lvmd cannot create a file system on it",
                 volume.name)
         .because(reason::kVolumeBlank);
-  const auto why = patiently_why_not_blank(volume);
-  if (!why) return std::unexpected(why.error());
-  if (*why) {
+  ASSIGN_OR_RETURN(const auto why, patiently_why_not_blank(volume));
+  if (why) {
     // A program of a mounter that has died may have finished in the meantime.
     if (const auto by_now = content(volume, spec.fs_type); !by_now || !by_now->fs_type.empty())
       return by_now;
     return fail(Code::kFailedPrecondition,
                 "volume {} is not provably blank, so lvmd does not format it: {}. {}", volume.name,
-                (*why)->why,
-                (*why)->in_use ? "End the program that uses it" : how_to_format(volume, spec))
+                why->why,
+                why->in_use ? "End the program that uses it" : how_to_format(volume, spec))
         .because(reason::kVolumeNotBlank);
   }
   failpoint("mounter.blank");
-  if (auto made = probe::make_filesystem(volume.path, spec.format_as); !made)
-    return std::unexpected(made.error());
+  RETURN_IF_ERROR(probe::make_filesystem(volume.path, spec.format_as));
   failpoint("mounter.made");
   return Content{.fs_type = spec.format_as, .is_new = true};
 }

@@ -85,7 +85,7 @@ Status check_link(const fs::path& link, int depth = 0) {
     if (part.empty() || part == ".") continue;
     path /= part;
     if (fs::is_symlink(path, error)) {
-      if (auto trusted = check_link(path, depth + 1); !trusted) return trusted;
+      RETURN_IF_ERROR(check_link(path, depth + 1));
     } else if (part != ".." && !only_root_changes(path)) {
       return unusable(
           link,
@@ -102,8 +102,7 @@ Status check_links(const std::string& root, const std::string& directory) {
   fs::path path = root;
   for (const std::string& part : model::path_parts(directory.substr(root.size()))) {
     path /= part;
-    if (std::error_code missing; fs::is_symlink(path, missing))
-      if (auto trusted = check_link(path); !trusted) return trusted;
+    if (std::error_code missing; fs::is_symlink(path, missing)) RETURN_IF_ERROR(check_link(path));
   }
   return {};
 }
@@ -135,9 +134,7 @@ Result<Entry> open_parent(const model::MountPlace& place, Missing missing) {
     if (!entry.name.empty()) {
       auto next = open_part(entry.parent.get(), entry.name, entry.path, missing_parent);
       if (!next) return not_there(next.error());
-      if (!place.crosses_mounts)
-        if (auto outside = check_not_mounted(next->get(), entry.path); !outside)
-          return std::unexpected(outside.error());
+      if (!place.crosses_mounts) RETURN_IF_ERROR(check_not_mounted(next->get(), entry.path));
       entry.parent = std::move(*next);
     }
     entry.name = part;
@@ -149,9 +146,8 @@ Result<Entry> open_parent(const model::MountPlace& place, Missing missing) {
 Result<Entry> open_directory(const model::MountPlace& place, Missing missing) {
   auto directory = open_parent(place, missing);
   if (!directory) return directory;
-  auto fd = open_part(directory->parent.get(), directory->name, directory->path, missing);
-  if (!fd) return std::unexpected(fd.error());
-  directory->fd = std::move(*fd);
+  ASSIGN_OR_RETURN(directory->fd,
+                   open_part(directory->parent.get(), directory->name, directory->path, missing));
   return directory;
 }
 
@@ -197,13 +193,12 @@ Result<std::optional<std::string>> any_entry(int directory, const std::string& p
 }
 
 Status check_empty(const Entry& directory, const std::string& target) {
-  const auto entry = any_entry(directory.fd.get(), directory.path);
-  if (!entry) return std::unexpected(entry.error());
-  if (!*entry) return {};
+  ASSIGN_OR_RETURN(const auto entry, any_entry(directory.fd.get(), directory.path));
+  if (!entry) return {};
   return fail(Code::kFailedPrecondition,
               "target {} is not empty: a mount would hide \"{}\" in it; move its content away, or "
               "mount elsewhere",
-              target, **entry)
+              target, *entry)
       .because(reason::kTargetNotEmpty)
       .with(key::kTarget, target);
 }

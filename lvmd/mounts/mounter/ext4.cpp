@@ -71,9 +71,8 @@ bool has_projects(const Superblock& superblock) {
 
 Result<FileSystemSize> measure(const MountedFileSystem& mounted) {
   // statfs(2) leaves out what metadata occupies.
-  const auto superblock = read_superblock(mounted.volume);
-  if (!superblock) return std::unexpected(superblock.error());
-  return size_in(*superblock);
+  ASSIGN_OR_RETURN(const auto superblock, read_superblock(mounted.volume));
+  return size_in(superblock);
 }
 
 int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {

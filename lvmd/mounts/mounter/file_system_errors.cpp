@@ -37,15 +37,13 @@ Result<std::vector<FileSystemError>> recorded_errors(const std::string& fs_type,
   if (fs_type == "ext4")
     add_if_any(errors, "errors_count", ext4_error_count(mounted.volume.number).value_or(0));
   if (fs_type == "xfs") {
-    const auto sick = xfs::sick_metadata(mounted);
-    if (!sick) return std::unexpected(sick.error());
-    add_if_any(errors, "sick", *sick);
+    ASSIGN_OR_RETURN(const auto sick, xfs::sick_metadata(mounted));
+    add_if_any(errors, "sick", sick);
   }
   if (fs_type == "btrfs") {
-    const auto counts = btrfs::device_errors(mounted);
-    if (!counts) return std::unexpected(counts.error());
-    for (std::size_t i = 0; i < counts->size(); ++i)
-      add_if_any(errors, btrfs::kErrorKinds.at(i), counts->at(i));
+    ASSIGN_OR_RETURN(const auto counts, btrfs::device_errors(mounted));
+    for (std::size_t i = 0; i < counts.size(); ++i)
+      add_if_any(errors, btrfs::kErrorKinds.at(i), counts.at(i));
   }
   return errors;
 }

@@ -65,26 +65,22 @@ Failure not_grown(const OpenVolume& volume, const MountBelow& mount, int error) 
 Result<v1::GrowFileSystemResponse> grow(const GrowableType& type, const OpenVolume& volume,
                                         const MountBelow& mount,
                                         std::span<const std::string> roots) {
-  const auto root = open_mount(mount, volume, roots);
-  if (!root) return std::unexpected(root.error());
-  const UniqueFd directory{::open(fmt::format("/proc/self/fd/{}", root->get()).c_str(),
+  ASSIGN_OR_RETURN(const auto root, open_mount(mount, volume, roots));
+  const UniqueFd directory{::open(fmt::format("/proc/self/fd/{}", root.get()).c_str(),
                                   O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   // A file system that the kernel has shut down cannot be opened.
   if (!directory) return not_grown(volume, mount, errno);
   const MountedFileSystem mounted{.directory = directory.get(), .volume = volume};
-  const auto before = type.measure(mounted);
-  if (!before) return std::unexpected(before.error());
-  const auto device = device_bytes(volume);
-  if (!device) return std::unexpected(device.error());
-  if (const std::uint64_t blocks = blocks_to_fill(*before, *device); blocks != 0)
+  ASSIGN_OR_RETURN(const auto before, type.measure(mounted));
+  ASSIGN_OR_RETURN(const auto device, device_bytes(volume));
+  if (const std::uint64_t blocks = blocks_to_fill(before, device); blocks != 0)
     if (const int error = type.resize(mounted, blocks); error != 0)
       return not_grown(volume, mount, error);
-  const auto after = type.measure(mounted);
-  if (!after) return std::unexpected(after.error());
+  ASSIGN_OR_RETURN(const auto after, type.measure(mounted));
   v1::GrowFileSystemResponse grown;
   grown.set_fs_type(mount.point.fs_type);
-  grown.set_bytes_before(static_cast<std::int64_t>(before->bytes));
-  grown.set_bytes_after(static_cast<std::int64_t>(after->bytes));
+  grown.set_bytes_before(static_cast<std::int64_t>(before.bytes));
+  grown.set_bytes_after(static_cast<std::int64_t>(after.bytes));
   return grown;
 }
 
@@ -105,24 +101,21 @@ Result<v1::GrowFileSystemResponse> grow_mount(const OpenVolume& volume, const Mo
 
 Result<v1::GrowFileSystemResponse> grow_file_system(const internal::VolumeDevice& device,
                                                     std::span<const std::string> roots) {
-  const auto volume = open_volume(device);
-  if (!volume) return std::unexpected(volume.error());
-  if (auto locked = lock(volume->fd.get(), "volume " + volume->name); !locked)
-    return std::unexpected(locked.error());
+  ASSIGN_OR_RETURN(const auto volume, open_volume(device));
+  RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.begun");
-  const auto below = mounts_below_roots(roots);
-  if (!below) return std::unexpected(below.error());
-  const auto mounts = mounts_of(*below, volume->number);
+  ASSIGN_OR_RETURN(const auto below, mounts_below_roots(roots));
+  const auto mounts = mounts_of(below, volume.number);
   if (mounts.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} is not mounted where lvmd mounts volumes: mount it, then grow it",
-                volume->name)
+                volume.name)
         .because(reason::kNotMounted);
   const auto writable =
       std::ranges::find_if(mounts, [](const MountBelow& mount) { return !mount.point.read_only; });
-  if (writable == mounts.end()) return mounted_read_only(*volume, mounts.front().target);
+  if (writable == mounts.end()) return mounted_read_only(volume, mounts.front().target);
   // Every mount of a volume shows the same file system.
-  return grow_mount(*volume, *writable, roots);
+  return grow_mount(volume, *writable, roots);
 }
 
 }  // namespace lvmd::mounts::mounter

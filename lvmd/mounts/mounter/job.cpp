@@ -20,7 +20,7 @@ namespace {
 
 template <typename Value>
 Status put(Result<Value> done, Value& reply) {
-  if (!done) return std::unexpected(std::move(done.error()));
+  RETURN_IF_ERROR(done);
   reply.Swap(&*done);
   return {};
 }
@@ -29,9 +29,8 @@ Result<internal::Mounts> unmount_job(const internal::UnmountVolume& job,
                                      const std::vector<std::string>& roots,
                                      const model::KubeletRoot& kubelet) {
   if (!job.has_kubelet_target()) return unmount(job, roots);
-  const auto target = ipc::from_proto(job.kubelet_target());
-  if (!target) return std::unexpected(target.error());
-  return unmount(*target, kubelet);
+  ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.kubelet_target()));
+  return unmount(target, kubelet);
 }
 
 Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
@@ -45,7 +44,7 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
   if (job.has_stage() || job.has_publish() || job.usage().has_kubelet_target() ||
       job.unmount().has_kubelet_target())
     for (const std::string& directory : model::target_directories(kubelet))
-      if (auto trusted = check_links(kubelet.path, directory); !trusted) return trusted;
+      RETURN_IF_ERROR(check_links(kubelet.path, directory));
   switch (job.job_case()) {
     case internal::MountJob::kMount:
       return put(mount_volume(job.mount(), roots), *reply.mutable_mounts());

@@ -48,18 +48,17 @@ Status enter_host_mounts() {
 
 Status serve() {
   // A running job is completed when lvmd stops.
-  if (auto blocked = block_signals({SIGTERM, SIGINT, SIGHUP}); !blocked) return blocked;
+  RETURN_IF_ERROR(block_signals({SIGTERM, SIGINT, SIGHUP}));
   ipc::Channel control{UniqueFd{STDIN_FILENO}};
-  const auto received = control.receive<internal::MountJob>();
-  if (!received) return std::unexpected(received.error());
+  ASSIGN_OR_RETURN(const auto received, control.receive<internal::MountJob>());
   // The supervisor has no job for this mounter, or has ended.
-  if (!*received) return {};
-  ipc::require_version((*received)->message.version());
+  if (!received) return {};
+  ipc::require_version(received->message.version());
   internal::MountReply reply;
   if (const auto entered = enter_host_mounts(); !entered)
     *reply.mutable_error() = ipc::to_proto(entered.error());
   else
-    reply = run_job((*received)->message);
+    reply = run_job(received->message);
   // The server may have ended in the meantime. The result is in the kernel's mount table.
   if (const auto sent = control.send(reply); !sent && sent.error().code != Code::kUnavailable)
     return sent;

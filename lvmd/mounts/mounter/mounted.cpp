@@ -30,14 +30,13 @@ internal::MountedVolume describe_mount(const mounts::MountPoint& point, std::str
 }
 
 Result<std::vector<MountBelow>> mounts_below_roots(std::span<const std::string> roots) {
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
+  ASSIGN_OR_RETURN(const auto table, mount_table());
   std::vector<MountBelow> found;
   for (const std::string& root : roots) {
     const auto resolved = resolved_root(root, Missing::kLeave);
     if (!resolved && resolved.error().code == Code::kNotFound) continue;
-    if (!resolved) return std::unexpected(resolved.error());
-    for (mounts::MountPoint& point : mounts::mounts_below(**table, *resolved)) {
+    RETURN_IF_ERROR(resolved);
+    for (mounts::MountPoint& point : mounts::mounts_below(*table, *resolved)) {
       std::string target = root + point.target.substr(resolved->size());
       const auto place = std::ranges::upper_bound(found, target, {}, &MountBelow::target);
       found.insert(place, MountBelow{.point = std::move(point), .target = std::move(target)});
@@ -47,10 +46,9 @@ Result<std::vector<MountBelow>> mounts_below_roots(std::span<const std::string> 
 }
 
 Result<internal::Mounts> list_mounts(std::span<const std::string> roots) {
-  const auto found = mounts_below_roots(roots);
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, mounts_below_roots(roots));
   internal::Mounts mounts;
-  for (const auto& [point, target] : *found) *mounts.add_mounts() = describe_mount(point, target);
+  for (const auto& [point, target] : found) *mounts.add_mounts() = describe_mount(point, target);
   return mounts;
 }
 

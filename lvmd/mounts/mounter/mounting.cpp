@@ -47,20 +47,17 @@ class Mounting {
     // These checks run before anything is created or written.
     if (const auto directory = open_directory(request_.place, Missing::kLeave); directory) {
       if (auto there = present(directory->path); !there || *there) return answer(std::move(there));
-      if (auto empty = check_empty(*directory, request_.target); !empty)
-        return std::unexpected(empty.error());
+      RETURN_IF_ERROR(check_empty(*directory, request_.target));
     } else if (directory.error().code != Code::kNotFound) {
       return std::unexpected(directory.error());
     }
-    if (auto locked = lock(volume_.fd.get(), "volume " + volume_.name); !locked)
-      return std::unexpected(locked.error());
+    RETURN_IF_ERROR(lock(volume_.fd.get(), "volume " + volume_.name));
     failpoint("mounter.begun");
     if (!request_.bind_from) {
-      const auto found = mountable_content(volume_, request_.content);
-      if (!found) return std::unexpected(found.error());
-      fs_type_ = found->fs_type;
-      if (found->is_new && volume_.record_first) return awaiting_record();
-      if (auto checked = check_content(); !checked) return std::unexpected(checked.error());
+      ASSIGN_OR_RETURN(const auto found, mountable_content(volume_, request_.content));
+      fs_type_ = found.fs_type;
+      if (found.is_new && volume_.record_first) return awaiting_record();
+      RETURN_IF_ERROR(check_content());
     }
     for (int round = 0; round < kMaxRounds; ++round) {
       auto done = mount_on_directory();
@@ -75,7 +72,7 @@ class Mounting {
   using Present = std::optional<internal::MountedVolume>;
 
   static Result<internal::MountedVolume> answer(Result<Present> mount) {
-    if (!mount) return std::unexpected(std::move(mount.error()));
+    RETURN_IF_ERROR(mount);
     return **std::move(mount);
   }
 
@@ -89,7 +86,7 @@ class Mounting {
   Status check_content() const {
     // A read-only mount writes nothing, so that it can rescue the data of a damaged file system.
     if (!request_.check || read_only_ || is_mounted()) return {};
-    if (auto checked = check_before_mount(volume_, fs_type_); !checked) return checked;
+    RETURN_IF_ERROR(check_before_mount(volume_, fs_type_));
     if (fs_type_ == "ext4" && std::ranges::count(request_.options.file_system, "prjquota") > 0)
       return enable_project_quota(volume_);
     return {};
@@ -98,9 +95,8 @@ class Mounting {
   // Returns the mount at `path` if it is what the job requests, or nothing if nothing is mounted
   // there [P-MOUNT-8].
   Result<Present> present(const std::string& path) const {
-    const auto table = mount_table();
-    if (!table) return std::unexpected(table.error());
-    const mounts::MountPoint* const there = mounts::mounted_at(**table, path);
+    ASSIGN_OR_RETURN(const auto table, mount_table());
+    const mounts::MountPoint* const there = mounts::mounted_at(*table, path);
     if (there == nullptr) return Present{};
     auto described = describe_mount(*there, request_.target);
     if (there->device != volume_.number) {
@@ -134,28 +130,25 @@ class Mounting {
 
   // Returns nothing when the directory was removed in the meantime.
   Result<Present> mount_on_directory() {
-    const auto directory = open_directory(request_.place, request_.missing);
-    if (!directory) return std::unexpected(directory.error());
+    ASSIGN_OR_RETURN(const auto directory, open_directory(request_.place, request_.missing));
     // Locks the directory below the mount point while nothing is mounted there. A mounter that
     // waits for this lock finds the other volume's mount afterwards.
     const UniqueFd locked{
-        ::open(path_of(directory->fd.get()).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    if (!locked) return fail_errno(errno, directory->path);
-    if (auto taken = lock(locked.get(), request_.target); !taken)
-      return std::unexpected(taken.error());
-    if (auto there = present(directory->path); !there || *there) return there;
+        ::open(path_of(directory.fd.get()).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    if (!locked) return fail_errno(errno, directory.path);
+    RETURN_IF_ERROR(lock(locked.get(), request_.target));
+    if (auto there = present(directory.path); !there || *there) return there;
     failpoint("mounter.folder");
-    if (auto empty = check_empty(*directory, request_.target); !empty)
-      return std::unexpected(empty.error());
+    RETURN_IF_ERROR(check_empty(directory, request_.target));
     const auto done =
-        request_.bind_from ? bind_to(*directory, *request_.bind_from) : mount_device(*directory);
+        request_.bind_from ? bind_to(directory, *request_.bind_from) : mount_device(directory);
     if (!done) {
-      if (request_.owns_directory) remove_if_empty(*directory);
+      if (request_.owns_directory) remove_if_empty(directory);
       return std::unexpected(done.error());
     }
     if (!*done) return Present{};
     failpoint("mounter.mounted");
-    auto there = present(directory->path);
+    auto there = present(directory.path);
     if (there && !*there)
       return fail(Code::kAborted, "another program unmounted {} immediately: try again",
                   request_.target)
@@ -170,8 +163,7 @@ class Mounting {
     const auto arguments = mounts::mount_arguments(spec(fs_type_));
     bool may_change_fsid = fs_type_ == "btrfs" && !read_only_;
     if (may_change_fsid && volume_.snapshot)
-      if (auto changed = btrfs::set_fsid(volume_, btrfs::NewFsid::kOfVolume); !changed)
-        return changed;
+      RETURN_IF_ERROR(btrfs::set_fsid(volume_, btrfs::NewFsid::kOfVolume));
     const auto end = std::chrono::steady_clock::now() + kFormatPatience;
     while (::mount(volume_.path.c_str(), path_of(directory.fd.get()).c_str(), fs_type_.c_str(),
                    arguments.flags, arguments.data.c_str()) != 0) {
@@ -213,10 +205,9 @@ class Mounting {
   Result<bool> bind_to(const Entry& directory, const BindSource& bind_from) const {
     const auto from = open_directory(bind_from.place, Missing::kLeave);
     if (!from && from.error().code != Code::kNotFound) return std::unexpected(from.error());
-    const auto table = mount_table();
-    if (!table) return std::unexpected(table.error());
+    ASSIGN_OR_RETURN(const auto table, mount_table());
     const mounts::MountPoint* const source =
-        from ? mounts::mounted_at(**table, from->path) : nullptr;
+        from ? mounts::mounted_at(*table, from->path) : nullptr;
     if (source == nullptr || source->device != volume_.number)
       return fail(Code::kFailedPrecondition, "volume {} is not mounted at {} {}", volume_.name,
                   bind_from.field, bind_from.target)
@@ -237,7 +228,7 @@ class Mounting {
     const auto bound =
         bind(from->fd.get(), directory.fd.get(), mounts::bind_attributes(spec(source->fs_type)));
     if (!bound && bound.error().code == Code::kNotFound) return false;
-    if (!bound) return std::unexpected(bound.error());
+    RETURN_IF_ERROR(bound);
     return true;
   }
 
@@ -267,26 +258,22 @@ Result<internal::MountedVolume> mount_as_requested(const OpenVolume& volume,
 
 Result<internal::Mounts> mount_volume(const internal::MountVolume& job,
                                       std::span<const std::string> roots) {
-  auto place = model::check_mount_target("target", job.target(), roots);
-  if (!place) return std::unexpected(place.error());
-  place->crosses_mounts = false;
-  MountRequest request{.target = job.target(), .place = std::move(*place)};
+  ASSIGN_OR_RETURN(auto place, model::check_mount_target("target", job.target(), roots));
+  place.crosses_mounts = false;
+  MountRequest request{.target = job.target(), .place = std::move(place)};
   request.read_only = job.read_only();
   request.content = {.fs_type = job.fs_type(), .format_as = job.format() ? job.fs_type() : ""};
   request.options.place.assign(job.options().begin(), job.options().end());
   if (!job.bind_from().empty()) {
-    auto from = model::check_mount_target("bind_from", job.bind_from(), roots);
-    if (!from) return std::unexpected(from.error());
-    from->crosses_mounts = false;
+    ASSIGN_OR_RETURN(auto from, model::check_mount_target("bind_from", job.bind_from(), roots));
+    from.crosses_mounts = false;
     request.bind_from =
-        BindSource{.field = "bind_from", .target = job.bind_from(), .place = std::move(*from)};
+        BindSource{.field = "bind_from", .target = job.bind_from(), .place = std::move(from)};
   }
-  const auto volume = open_volume(job.device());
-  if (!volume) return std::unexpected(volume.error());
-  auto mounted = mount_as_requested(*volume, request);
-  if (!mounted) return std::unexpected(std::move(mounted.error()));
+  ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
+  ASSIGN_OR_RETURN(auto mounted, mount_as_requested(volume, request));
   internal::Mounts mounts;
-  *mounts.add_mounts() = std::move(*mounted);
+  *mounts.add_mounts() = std::move(mounted);
   return mounts;
 }
 

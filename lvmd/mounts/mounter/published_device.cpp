@@ -30,9 +30,8 @@ bool is_device(int fd, mounts::DeviceNumber device) {
 // Returns false when nothing is mounted on the file.
 Result<bool> is_published(const Entry& file, const std::string& target, const OpenVolume& volume,
                           bool read_only) {
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
-  const mounts::MountPoint* const there = mounts::mounted_at(**table, file.path);
+  ASSIGN_OR_RETURN(const auto table, mount_table());
+  const mounts::MountPoint* const there = mounts::mounted_at(*table, file.path);
   if (there == nullptr && mounts::block_device_at(path_of_fd(file.fd.get())))
     return fail(Code::kFailedPrecondition,
                 "{} is a device node, and nothing is mounted on it: remove it", target)
@@ -67,11 +66,10 @@ Status set_read_only(int fd, bool read_only) {
 // Makes the device read-only before the first read-only publication is visible, and writable before
 // the first writable one is.
 Status prepare_write_access(const OpenVolume& volume, bool read_only) {
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
-  auto publications = publications_of(**table, volume.number);
+  ASSIGN_OR_RETURN(const auto table, mount_table());
+  auto publications = publications_of(*table, volume.number);
   publications.push_back({.target = {}, .file_system = {}, .fs_type = {}, .read_only = read_only});
-  return set_read_only(volume.fd.get(), should_be_read_only(**table, publications, volume.number));
+  return set_read_only(volume.fd.get(), should_be_read_only(*table, publications, volume.number));
 }
 
 Status bind_node(const OpenVolume& volume, const Entry& file, bool read_only) {
@@ -141,34 +139,29 @@ bool should_be_read_only(const std::vector<mounts::MountPoint>& table,
 }
 
 Status settle_write_access(int fd, mounts::DeviceNumber device) {
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
-  return set_read_only(fd, should_be_read_only(**table, publications_of(**table, device), device));
+  ASSIGN_OR_RETURN(const auto table, mount_table());
+  return set_read_only(fd, should_be_read_only(*table, publications_of(*table, device), device));
 }
 
 Result<bool> is_published_at(const OpenVolume& volume, const model::MountPlace& place) {
   const auto file = open_file(place, Missing::kLeave);
   if (!file && file.error().code == Code::kNotFound) return false;
-  if (!file) return std::unexpected(file.error());
+  RETURN_IF_ERROR(file);
   return is_device(file->fd.get(), volume.number);
 }
 
 Result<internal::MountedVolume> publish_device(const OpenVolume& volume,
                                                const model::MountPlace& place, bool read_only) {
   const std::string target = path_of(place);
-  if (auto locked = lock(volume.fd.get(), "volume " + volume.name); !locked)
-    return std::unexpected(locked.error());
+  RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.begun");
-  const auto file = open_file(place, Missing::kCreateLast);
-  if (!file) return std::unexpected(file.error());
-  const auto published = is_published(*file, target, volume, read_only);
-  if (!published) return std::unexpected(published.error());
-  if (auto prepared = prepare_write_access(volume, read_only); !prepared)
-    return std::unexpected(prepared.error());
-  if (*published) return describe(volume, target, read_only);
+  ASSIGN_OR_RETURN(const auto file, open_file(place, Missing::kCreateLast));
+  ASSIGN_OR_RETURN(const auto published, is_published(file, target, volume, read_only));
+  RETURN_IF_ERROR(prepare_write_access(volume, read_only));
+  if (published) return describe(volume, target, read_only);
   failpoint("mounter.folder");
-  if (auto bound = bind_node(volume, *file, read_only); !bound) {
-    remove_empty_file(*file);
+  if (auto bound = bind_node(volume, file, read_only); !bound) {
+    remove_empty_file(file);
     static_cast<void>(settle_write_access(volume.fd.get(), volume.number));
     return std::unexpected(bound.error());
   }

@@ -21,10 +21,9 @@ namespace {
 Result<bool> is_mount_point(const model::MountPlace& place) {
   const auto directory = open_directory(place, Missing::kLeave);
   if (!directory && directory.error().code == Code::kNotFound) return false;
-  if (!directory) return std::unexpected(directory.error());
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
-  return mounts::mounted_at(**table, directory->path) != nullptr;
+  RETURN_IF_ERROR(directory);
+  ASSIGN_OR_RETURN(const auto table, mount_table());
+  return mounts::mounted_at(*table, directory->path) != nullptr;
 }
 
 // Stages the volume if it is neither staged nor published at the target.
@@ -33,9 +32,8 @@ Result<internal::Mounts> stage_if_missing(const internal::PublishVolume& job,
                                           const model::MountPlace& target,
                                           const model::MountPlace& staging) {
   for (const model::MountPlace* const place : {&target, &staging}) {
-    const auto mounted = is_mount_point(*place);
-    if (!mounted) return std::unexpected(mounted.error());
-    if (*mounted) return internal::Mounts{};
+    ASSIGN_OR_RETURN(const auto mounted, is_mount_point(*place));
+    if (mounted) return internal::Mounts{};
   }
   internal::StageVolume stage;
   *stage.mutable_device() = job.device();
@@ -49,21 +47,19 @@ Result<internal::MountedVolume> publish_file_system(const internal::PublishVolum
                                                     const model::KubeletTarget& target,
                                                     const model::KubeletRoot& kubelet,
                                                     const OpenVolume& volume) {
-  const auto staging = ipc::from_proto(job.staging());
-  if (!staging) return std::unexpected(staging.error());
+  ASSIGN_OR_RETURN(const auto staging, ipc::from_proto(job.staging()));
   const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
-  auto options = model::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options);
-  if (!options) return std::unexpected(std::move(options.error()));
+  ASSIGN_OR_RETURN(auto options,
+                   model::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options));
   const model::MountPlace place = place_of(target, kubelet);
-  const model::MountPlace from = place_of(*staging, kubelet);
-  const auto staged = stage_if_missing(job, kubelet, place, from);
-  if (!staged) return std::unexpected(staged.error());
-  if (!staged->mounts().empty() && staged->mounts(0).awaits_record()) return staged->mounts(0);
+  const model::MountPlace from = place_of(staging, kubelet);
+  ASSIGN_OR_RETURN(const auto staged, stage_if_missing(job, kubelet, place, from));
+  if (!staged.mounts().empty() && staged.mounts(0).awaits_record()) return staged.mounts(0);
   MountRequest request{.target = path_of(place), .place = place};
   request.missing = Missing::kCreateLast;
-  request.read_only = job.read_only() || options->read_only;
+  request.read_only = job.read_only() || options.read_only;
   request.content.fs_type = job.fs_type();
-  request.options = std::move(*options);
+  request.options = std::move(options);
   request.nosuid = false;
   request.nodev = false;
   request.bind_from =
@@ -74,9 +70,8 @@ Result<internal::MountedVolume> publish_file_system(const internal::PublishVolum
 // Fails if a target of kubelet for another pod has the volume.
 Status check_no_other_pod(const OpenVolume& volume, const model::KubeletTarget& target,
                           const model::KubeletRoot& kubelet) {
-  const auto mounts = mounts_below_roots(model::target_directories(kubelet));
-  if (!mounts) return std::unexpected(mounts.error());
-  for (const MountBelow& mount : *mounts) {
+  ASSIGN_OR_RETURN(const auto mounts, mounts_below_roots(model::target_directories(kubelet)));
+  for (const MountBelow& mount : mounts) {
     const auto other = model::parse_kubelet_target("target", mount.target, kubelet);
     if (!other || other->pod.empty() || *other == target) continue;
     if (mount.point.device == volume.number || is_device_node(mount.point, volume.number))
@@ -94,20 +89,15 @@ Status check_no_other_pod(const OpenVolume& volume, const model::KubeletTarget& 
 
 Result<internal::Mounts> publish_volume(const internal::PublishVolume& job,
                                         const model::KubeletRoot& kubelet) {
-  const auto target = ipc::from_proto(job.target());
-  if (!target) return std::unexpected(target.error());
-  const auto volume = open_volume(job.device());
-  if (!volume) return std::unexpected(volume.error());
-  if (job.single_writer())
-    if (auto alone = check_no_other_pod(*volume, *target, kubelet); !alone)
-      return std::unexpected(std::move(alone.error()));
-  auto mounted = target->kind == model::TargetKind::kPodDevice
-                     ? publish_device(*volume, place_of(*target, kubelet),
-                                      job.read_only() || !job.device().writable())
-                     : publish_file_system(job, *target, kubelet, *volume);
-  if (!mounted) return std::unexpected(std::move(mounted.error()));
+  ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.target()));
+  ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
+  if (job.single_writer()) RETURN_IF_ERROR(check_no_other_pod(volume, target, kubelet));
+  ASSIGN_OR_RETURN(auto mounted, target.kind == model::TargetKind::kPodDevice
+                                     ? publish_device(volume, place_of(target, kubelet),
+                                                      job.read_only() || !job.device().writable())
+                                     : publish_file_system(job, target, kubelet, volume));
   internal::Mounts mounts;
-  *mounts.add_mounts() = std::move(*mounted);
+  *mounts.add_mounts() = std::move(mounted);
   return mounts;
 }
 

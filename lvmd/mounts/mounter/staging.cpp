@@ -30,21 +30,19 @@ constexpr mode_t kSharedRoot = 02777;
 Status complete(const OpenVolume& volume, const MountBelow& mount,
                 const model::KubeletRoot& kubelet) {
   const std::vector<std::string> roots = model::target_directories(kubelet);
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
+  ASSIGN_OR_RETURN(const auto table, mount_table());
   // Once pods use the volume, the mode is theirs. If kubelet's directory is a bind mount, the
   // kernel repeats the staging mount at the source of that.
-  const bool is_only_mount = std::ranges::none_of(**table, [&](const mounts::MountPoint& other) {
+  const bool is_only_mount = std::ranges::none_of(*table, [&](const mounts::MountPoint& other) {
     return other.device == volume.number && model::target_at_end(other.target, kubelet) !=
                                                 model::target_at_end(mount.target, kubelet);
   });
   if (is_only_mount) {
-    const auto opened = open_mount(mount, volume, roots);
-    if (!opened) return std::unexpected(opened.error());
-    const UniqueFd directory{::open(fmt::format("/proc/self/fd/{}", opened->get()).c_str(),
+    ASSIGN_OR_RETURN(const auto opened, open_mount(mount, volume, roots));
+    const UniqueFd directory{::open(fmt::format("/proc/self/fd/{}", opened.get()).c_str(),
                                     O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     if (!directory) return fail_errno(errno, mount.target);
-    if (auto shared = share_new_root(directory.get()); !shared) return shared;
+    RETURN_IF_ERROR(share_new_root(directory.get()));
   }
   const auto grown = grow_mount(volume, mount, roots);
   return grown ? Status{} : std::unexpected(grown.error());
@@ -56,18 +54,18 @@ Result<MountRequest> request_of(const internal::StageVolume& job,
   const std::string new_type{job.fs_type().empty() ? model::kDefaultFileSystem
                                                    : std::string_view{job.fs_type()}};
   const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
-  auto options = model::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options);
-  if (!options) return std::unexpected(std::move(options.error()));
+  ASSIGN_OR_RETURN(auto options,
+                   model::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options));
   const model::MountPlace place = place_of(target, kubelet);
   return MountRequest{.target = path_of(place),
                       .place = place,
                       .missing = Missing::kCreateLast,
                       .owns_directory = model::is_made_by_driver(target.kind),
                       // xfs and btrfs skip their recovery only in a read-only mount.
-                      .read_only = options->read_only && options->skips_recovery(),
+                      .read_only = options.read_only && options.skips_recovery(),
                       .content = {.fs_type = job.fs_type(), .format_as = new_type},
                       .check = true,
-                      .options = std::move(*options),
+                      .options = std::move(options),
                       .nosuid = false,
                       .nodev = false,
                       // A clone whose source has been removed is no snapshot any more.
@@ -82,35 +80,29 @@ Status share_new_root(int directory, const Owner& owner) {
   if (status.st_uid != owner.user || status.st_gid != owner.group ||
       (status.st_mode & kModeBits) != kNewRoot)
     return {};
-  const auto entry = any_entry(directory, "root directory", "lost+found");
-  if (!entry) return std::unexpected(entry.error());
-  if (*entry) return {};
+  ASSIGN_OR_RETURN(const auto entry, any_entry(directory, "root directory", "lost+found"));
+  if (entry) return {};
   if (::fchmod(directory, kSharedRoot) != 0) return fail_errno(errno, "mode of the root directory");
   return {};
 }
 
 Result<internal::Mounts> stage_volume(const internal::StageVolume& job,
                                       const model::KubeletRoot& kubelet) {
-  const auto target = ipc::from_proto(job.target());
-  if (!target) return std::unexpected(target.error());
-  const auto request = request_of(job, *target, kubelet);
-  if (!request) return std::unexpected(request.error());
-  const auto volume = open_volume(job.device());
-  if (!volume) return std::unexpected(volume.error());
+  ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.target()));
+  ASSIGN_OR_RETURN(const auto request, request_of(job, target, kubelet));
+  ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
   // kubelet has made the directory, and pods get the device itself.
-  if (target->kind == model::TargetKind::kBlockStaging) return internal::Mounts{};
-  auto mounted = mount_as_requested(*volume, *request);
-  if (!mounted) return std::unexpected(std::move(mounted.error()));
+  if (target.kind == model::TargetKind::kBlockStaging) return internal::Mounts{};
+  ASSIGN_OR_RETURN(auto mounted, mount_as_requested(volume, request));
   // Not held yet if the mount existed before.
-  if (auto locked = lock(volume->fd.get(), "volume " + volume->name); !locked)
-    return std::unexpected(locked.error());
+  RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   const MountBelow mount{
-      .point = {.target = request->target, .file_system = {}, .fs_type = mounted->fs_type()},
-      .target = request->target};
-  if (!mounted->read_only() && !mounted->awaits_record())
-    if (auto done = complete(*volume, mount, kubelet); !done) return std::unexpected(done.error());
+      .point = {.target = request.target, .file_system = {}, .fs_type = mounted.fs_type()},
+      .target = request.target};
+  if (!mounted.read_only() && !mounted.awaits_record())
+    RETURN_IF_ERROR(complete(volume, mount, kubelet));
   internal::Mounts mounts;
-  *mounts.add_mounts() = std::move(*mounted);
+  *mounts.add_mounts() = std::move(mounted);
   return mounts;
 }
 

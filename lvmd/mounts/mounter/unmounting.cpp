@@ -91,9 +91,8 @@ void remove(const Entry& entry, const PlaceKind& kind) {
 
 // For a mount that its path does not lead to: false if another program has unmounted it.
 Result<bool> check_gone(const MountBelow& below) {
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
-  if (mounts::mounted_at(**table, below.point.target) == nullptr) return false;
+  ASSIGN_OR_RETURN(const auto table, mount_table());
+  if (mounts::mounted_at(*table, below.point.target) == nullptr) return false;
   return fail(Code::kFailedPrecondition,
               "cannot unmount {}: a mount on one of its parent directories hides it: unmount that "
               "first",
@@ -107,7 +106,7 @@ Result<bool> unmount_one(const MountBelow& below, const model::MountPlace& place
                          const PlaceKind& kind) {
   auto entry = open_entry(place, kind);
   if (!entry && entry.error().code == Code::kNotFound) return check_gone(below);
-  if (!entry) return std::unexpected(entry.error());
+  RETURN_IF_ERROR(entry);
   const Numbers numbers = numbers_of(entry->fd.get());
   // An open descriptor of the mount would keep it busy, so umount2 gets the name in the parent
   // directory.
@@ -161,18 +160,15 @@ Result<LockedDevice> lock_published_device(const model::MountPlace& place) {
   LockedDevice device{.fd = {}, .number = *number};
   device.fd.reset(::open(fmt::format("/dev/block/{}:{}", number->major, number->minor).c_str(),
                          O_RDONLY | O_CLOEXEC));
-  if (device.fd)
-    if (auto locked = lock(device.fd.get(), path_of(place)); !locked)
-      return std::unexpected(locked.error());
+  if (device.fd) RETURN_IF_ERROR(lock(device.fd.get(), path_of(place)));
   return device;
 }
 
 Status unmount_layers(const std::vector<MountBelow>& layers, const model::MountPlace& place,
                       const PlaceKind& kind, internal::Mounts& removed) {
   for (const MountBelow& below : layers) {
-    const auto unmounted = unmount_one(below, place, kind);
-    if (!unmounted) return std::unexpected(unmounted.error());
-    if (*unmounted) *removed.add_mounts() = describe_mount(below.point, below.target);
+    ASSIGN_OR_RETURN(const auto unmounted, unmount_one(below, place, kind));
+    if (unmounted) *removed.add_mounts() = describe_mount(below.point, below.target);
   }
   auto rest = remove_rest(place, kind);
   // Something that is not the driver's is at the target. It stays, and nothing is mounted there. If
@@ -187,33 +183,28 @@ Status unmount_layers(const std::vector<MountBelow>& layers, const model::MountP
 
 Result<internal::Mounts> unmount(const internal::UnmountVolume& job,
                                  std::span<const std::string> roots) {
-  const auto found = mounts_below_roots(roots);
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, mounts_below_roots(roots));
   std::vector<MountBelow> wanted;
   // The last mount comes first: it may hide or be below an earlier one.
-  for (const MountBelow& below : *found | std::views::reverse)
+  for (const MountBelow& below : found | std::views::reverse)
     if (job.has_device() ? is_of(below.point, job.device()) : below.target == job.target())
       wanted.push_back(below);
   if (!job.has_device()) {
     if (wanted.empty()) {
-      auto place = model::check_mount_target("target", job.target(), roots);
-      if (!place) return std::unexpected(place.error());
-      place->crosses_mounts = false;
-      if (auto gone = remove_rest(*place, {}); !gone) return std::unexpected(gone.error());
+      ASSIGN_OR_RETURN(auto place, model::check_mount_target("target", job.target(), roots));
+      place.crosses_mounts = false;
+      RETURN_IF_ERROR(remove_rest(place, {}));
       return internal::Mounts{};
     }
     wanted.resize(1);
   }
   internal::Mounts removed;
   for (const MountBelow& below : wanted) {
-    const auto place = model::check_mount_target("target", below.target, roots);
-    if (!place) return std::unexpected(place.error());
+    ASSIGN_OR_RETURN(const auto place, model::check_mount_target("target", below.target, roots));
     internal::MountedVolume described = describe_mount(below.point, below.target);
-    if (auto permitted = check_permitted(job, described); !permitted)
-      return std::unexpected(permitted.error());
-    const auto unmounted = unmount_one(below, *place, {});
-    if (!unmounted) return std::unexpected(unmounted.error());
-    if (*unmounted) *removed.add_mounts() = std::move(described);
+    RETURN_IF_ERROR(check_permitted(job, described));
+    ASSIGN_OR_RETURN(const auto unmounted, unmount_one(below, place, {}));
+    if (unmounted) *removed.add_mounts() = std::move(described);
   }
   return removed;
 }
@@ -224,23 +215,20 @@ Result<internal::Mounts> unmount(const model::KubeletTarget& target,
   const PlaceKind kind{.is_file = is_device, .is_removed = model::is_made_by_driver(target.kind)};
   const model::MountPlace place = place_of(target, kubelet);
   const std::string path = path_of(place);
-  const auto found = mounts_below_roots(model::target_directories(kubelet));
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, mounts_below_roots(model::target_directories(kubelet)));
   std::vector<MountBelow> layers;
   // The last mount comes first: it hides the earlier ones.
-  for (const MountBelow& below : *found | std::views::reverse)
+  for (const MountBelow& below : found | std::views::reverse)
     if (below.target == path) layers.push_back(below);
   internal::Mounts removed;
   LockedDevice device;
   if (is_device && !layers.empty()) {
-    auto locked = lock_published_device(place);
-    if (!locked) return std::unexpected(locked.error());
-    device = std::move(*locked);
+    ASSIGN_OR_RETURN(device, lock_published_device(place));
   }
   auto done = unmount_layers(layers, place, kind, removed);
   if (device.fd)
     if (auto settled = settle_write_access(device.fd.get(), device.number); done) done = settled;
-  if (!done) return std::unexpected(done.error());
+  RETURN_IF_ERROR(done);
   return removed;
 }
 

@@ -41,27 +41,26 @@ Status fill_in_errors(const MountBelow& mount, const OpenVolume& volume, int roo
   // An xfs that the kernel has shut down cannot be opened; an ext4 has an option since Linux 6.15.
   if (!directory || has_option(mount, kShutDown)) add_error(usage, kShutDown, 1);
   if (!directory) return {};
-  const auto errors =
-      recorded_errors(mount.point.fs_type, {.directory = directory.get(), .volume = volume});
-  if (!errors) return std::unexpected(errors.error());
-  for (const auto& [kind, count] : *errors) add_error(usage, kind, count);
+  ASSIGN_OR_RETURN(
+      const auto errors,
+      recorded_errors(mount.point.fs_type, {.directory = directory.get(), .volume = volume}));
+  for (const auto& [kind, count] : errors) add_error(usage, kind, count);
   return {};
 }
 
 Status fill_in_mount(const MountBelow& mount, const OpenVolume& volume,
                      std::span<const std::string> roots, v1::GetUsageResponse& usage) {
-  const auto root = open_mount(mount, volume, roots);
-  if (!root) return std::unexpected(root.error());
+  ASSIGN_OR_RETURN(const auto root, open_mount(mount, volume, roots));
   usage.set_target(mount.target);
   usage.set_fs_type(mount.point.fs_type);
   struct statvfs status{};
-  if (::fstatvfs(root->get(), &status) == 0)
+  if (::fstatvfs(root.get(), &status) == 0)
     fill_in_capacity(status, usage);
   else if (errno != EIO)
     return fail_errno(errno, "usage of " + mount.target);
   // After an error, newer kernels set this option on an ext4 instead of ro.
   usage.set_read_only(mount.point.read_only || has_option(mount, "emergency_ro"));
-  return fill_in_errors(mount, volume, root->get(), usage);
+  return fill_in_errors(mount, volume, root.get(), usage);
 }
 
 Failure not_mounted(const OpenVolume& volume, const std::string& target) {
@@ -91,43 +90,36 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
   std::string target = job.target();
   std::optional<model::MountPlace> published;
   if (job.has_kubelet_target()) {
-    const auto of_kubelet = ipc::from_proto(job.kubelet_target());
-    if (!of_kubelet) return std::unexpected(of_kubelet.error());
-    model::MountPlace place = place_of(*of_kubelet, kubelet);
+    ASSIGN_OR_RETURN(const auto of_kubelet, ipc::from_proto(job.kubelet_target()));
+    model::MountPlace place = place_of(of_kubelet, kubelet);
     target = path_of(place);
     // The mount table has a path behind a symbolic link under another name.
     if (const auto parent = open_parent(place, Missing::kLeave);
         !parent && parent.error().code != Code::kNotFound)
       return std::unexpected(parent.error());
-    if (of_kubelet->kind == model::TargetKind::kPodDevice) published = std::move(place);
+    if (of_kubelet.kind == model::TargetKind::kPodDevice) published = std::move(place);
   }
-  const auto volume = open_volume(job.device());
-  if (!volume) return std::unexpected(volume.error());
+  ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
   // Calls for a file system that hangs must not use up the mounters: all but one end with ABORTED.
-  if (auto locked = lock(volume->fd.get(), "volume " + volume->name); !locked)
-    return std::unexpected(locked.error());
+  RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.usage");
   v1::GetUsageResponse usage;
-  const auto device = device_bytes(*volume);
-  if (!device) return std::unexpected(device.error());
-  usage.set_volume_bytes(static_cast<std::int64_t>(*device));
-  usage.set_read_only(volume->read_only);
+  ASSIGN_OR_RETURN(const auto device, device_bytes(volume));
+  usage.set_volume_bytes(static_cast<std::int64_t>(device));
+  usage.set_read_only(volume.read_only);
   if (published) {
-    const auto is_there = is_published_at(*volume, *published);
-    if (!is_there) return std::unexpected(is_there.error());
-    if (!*is_there) return not_mounted(*volume, target);
+    ASSIGN_OR_RETURN(const auto is_there, is_published_at(volume, *published));
+    if (!is_there) return not_mounted(volume, target);
     usage.set_target(target);
     return usage;
   }
-  const auto below = mounts_below_roots(roots);
-  if (!below) return std::unexpected(below.error());
-  const auto mounts = mounts_of(*below, volume->number);
+  ASSIGN_OR_RETURN(const auto below, mounts_below_roots(roots));
+  const auto mounts = mounts_of(below, volume.number);
   const auto mount =
       target.empty() ? mounts.begin() : std::ranges::find(mounts, target, &MountBelow::target);
-  if (mount == mounts.end() && !target.empty()) return not_mounted(*volume, target);
+  if (mount == mounts.end() && !target.empty()) return not_mounted(volume, target);
   if (mount == mounts.end()) return usage;
-  if (auto filled = fill_in_mount(*mount, *volume, roots, usage); !filled)
-    return std::unexpected(filled.error());
+  RETURN_IF_ERROR(fill_in_mount(*mount, volume, roots, usage));
   return usage;
 }
 

@@ -21,16 +21,14 @@ std::vector<MountBelow> mounts_of(const std::vector<MountBelow>& mounts,
 
 Result<UniqueFd> open_mount(const MountBelow& mount, const OpenVolume& volume,
                             std::span<const std::string> roots) {
-  const auto place = model::check_mount_target("target", mount.target, roots);
-  if (!place) return std::unexpected(place.error());
-  auto directory = open_directory(*place, Missing::kLeave);
+  ASSIGN_OR_RETURN(const auto place, model::check_mount_target("target", mount.target, roots));
+  auto directory = open_directory(place, Missing::kLeave);
   if (!directory && directory.error().code != Code::kNotFound)
     return std::unexpected(directory.error());
   // An open descriptor keeps the mount, so the table is read after the descriptor is open.
-  const auto table = mount_table();
-  if (!table) return std::unexpected(table.error());
+  ASSIGN_OR_RETURN(const auto table, mount_table());
   const mounts::MountPoint* const there =
-      directory ? mounts::mounted_at(**table, directory->path) : nullptr;
+      directory ? mounts::mounted_at(*table, directory->path) : nullptr;
   if (there == nullptr || there->device != volume.number)
     return fail(Code::kAborted, "another program unmounted volume {} from {}: try again",
                 volume.name, mount.target)

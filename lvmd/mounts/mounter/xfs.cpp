@@ -47,10 +47,9 @@ Result<Geometry> geometry_of(const MountedFileSystem& mounted) {
 }  // namespace
 
 Result<FileSystemSize> measure(const MountedFileSystem& mounted) {
-  const auto geometry = geometry_of(mounted);
-  if (!geometry) return std::unexpected(geometry.error());
-  return FileSystemSize{.bytes = geometry->data_blocks * geometry->block_size,
-                        .block = geometry->block_size};
+  ASSIGN_OR_RETURN(const auto geometry, geometry_of(mounted));
+  return FileSystemSize{.bytes = geometry.data_blocks * geometry.block_size,
+                        .block = geometry.block_size};
 }
 
 int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {
@@ -62,9 +61,8 @@ int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {
 }
 
 Result<std::uint64_t> sick_metadata(const MountedFileSystem& mounted) {
-  const auto geometry = geometry_of(mounted);
-  if (!geometry) return std::unexpected(geometry.error());
-  return static_cast<std::uint64_t>(std::popcount(geometry->sick));
+  ASSIGN_OR_RETURN(const auto geometry, geometry_of(mounted));
+  return static_cast<std::uint64_t>(std::popcount(geometry.sick));
 }
 
 }  // namespace lvmd::mounts::mounter::xfs

@@ -44,7 +44,7 @@ class ServerModuleImpl final : public ServerModule {
     return {&service_};
   }
   Status start() override {
-    if (auto started = uses_.start(); !started) return started;
+    RETURN_IF_ERROR(uses_.start());
     return mounters_.open();
   }
 
@@ -56,9 +56,8 @@ class ServerModuleImpl final : public ServerModule {
       return true;
     }
     if (!message.has_mounter_started()) return false;
-    auto channel = server::take_channel(frame);
-    if (!channel) return std::unexpected(channel.error());
-    mounters_.started(message.mounter_started().number(), std::move(*channel));
+    ASSIGN_OR_RETURN(auto channel, server::take_channel(frame));
+    mounters_.started(message.mounter_started().number(), std::move(channel));
     return true;
   }
 

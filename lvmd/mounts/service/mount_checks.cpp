@@ -21,11 +21,9 @@ Failure wrong_together(std::string_view field, std::string_view sentence) {
 // A job for the volume that the request names, still without an operation.
 template <typename Request>
 Result<CheckedMount> named_volume(const model::ClassCatalog& catalog, const Request& request) {
-  const auto device_class = volumes::find_class(catalog, request.device_class());
-  if (!device_class) return std::unexpected(device_class.error());
-  if (auto valid = model::check_lv_name("name", request.name()); !valid)
-    return std::unexpected(valid.error());
-  return CheckedMount{.device_class = *device_class, .volume = request.name(), .job = {}};
+  ASSIGN_OR_RETURN(const auto device_class, volumes::find_class(catalog, request.device_class()));
+  RETURN_IF_ERROR(model::check_lv_name("name", request.name()));
+  return CheckedMount{.device_class = device_class, .volume = request.name(), .job = {}};
 }
 
 internal::VolumeDevice& device_of(internal::MountJob& job) {
@@ -39,14 +37,13 @@ internal::VolumeDevice& device_of(internal::MountJob& job) {
 Result<std::string> target_of(std::span<const std::string> roots, const v1::MountRequest& request) {
   std::string target = request.target();
   if (target.empty() && !roots.empty()) target = roots.front() + "/" + request.name();
-  if (const auto place = model::check_mount_target("target", target, roots); !place)
-    return std::unexpected(place.error());
+  RETURN_IF_ERROR(model::check_mount_target("target", target, roots));
   return target;
 }
 
 Status check_options(const v1::MountRequest& request) {
   for (const std::string& option : request.options()) {
-    if (auto valid = model::check_mount_option("options", option); !valid) return valid;
+    RETURN_IF_ERROR(model::check_mount_option("options", option));
     const bool of_place =
         std::ranges::find(model::kPlaceOptions, option) != model::kPlaceOptions.end();
     if (!request.bind_from().empty() && !of_place)
@@ -61,8 +58,7 @@ Status check_options(const v1::MountRequest& request) {
 Status check_bind(std::span<const std::string> roots, const v1::MountRequest& request,
                   const std::string& target) {
   if (request.bind_from().empty()) return {};
-  if (const auto place = model::check_mount_target("bind_from", request.bind_from(), roots); !place)
-    return std::unexpected(place.error());
+  RETURN_IF_ERROR(model::check_mount_target("bind_from", request.bind_from(), roots));
   if (request.format())
     return wrong_together("bind_from", "bind_from and format exclude each other");
   if (request.bind_from() == target)
@@ -87,19 +83,16 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
                            const v1::MountRequest& request) {
   auto checked = named_volume(catalog, request);
   if (!checked) return checked;
-  const auto target = target_of(roots, request);
-  if (!target) return std::unexpected(target.error());
+  ASSIGN_OR_RETURN(const auto target, target_of(roots, request));
   if (!request.fs_type().empty())
-    if (auto valid = model::check_file_system("fs_type", request.fs_type()); !valid)
-      return std::unexpected(valid.error());
+    RETURN_IF_ERROR(model::check_file_system("fs_type", request.fs_type()));
   if (request.format() && request.fs_type().empty())
     return wrong_together("fs_type", "format needs fs_type: ext4, xfs or btrfs");
-  if (auto valid = check_options(request); !valid) return std::unexpected(valid.error());
-  if (auto valid = check_bind(roots, request, *target); !valid)
-    return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_options(request));
+  RETURN_IF_ERROR(check_bind(roots, request, target));
 
   internal::MountVolume& mount = *checked->job.mutable_mount();
-  mount.set_target(*target);
+  mount.set_target(target);
   mount.set_read_only(request.read_only());
   mount.set_fs_type(request.fs_type());
   mount.set_format(request.format());
@@ -120,8 +113,7 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
     if (checked) checked->job.mutable_unmount()->mutable_device();
     return checked;
   }
-  if (const auto place = model::check_mount_target("target", request.target(), roots); !place)
-    return std::unexpected(place.error());
+  RETURN_IF_ERROR(model::check_mount_target("target", request.target(), roots));
   CheckedMount checked;
   checked.job.mutable_unmount()->set_target(request.target());
   return checked;
@@ -140,8 +132,7 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
   auto checked = named_volume(catalog, request);
   if (!checked) return checked;
   if (!request.target().empty())
-    if (const auto place = model::check_mount_target("target", request.target(), roots); !place)
-      return std::unexpected(place.error());
+    RETURN_IF_ERROR(model::check_mount_target("target", request.target(), roots));
   checked->job.mutable_usage()->set_target(request.target());
   return checked;
 }
@@ -154,17 +145,16 @@ Status fill_in_device(const model::ClassCatalog& catalog, const volumes::ReadMod
     return {};
   }
   const bool mounts = mount.job.has_mount();
-  auto device = volumes::find_device(read_model, *mount.device_class, mount.volume, caller,
-                                     mounts ? volumes::Reads::kYes : volumes::Reads::kNo);
-  if (!device) return std::unexpected(device.error());
-  if (mounts && !is_root && device->mode() == internal::VolumeDevice::BLOCK)
+  ASSIGN_OR_RETURN(auto device,
+                   volumes::find_device(read_model, *mount.device_class, mount.volume, caller,
+                                        mounts ? volumes::Reads::kYes : volumes::Reads::kNo));
+  if (mounts && !is_root && device.mode() == internal::VolumeDevice::BLOCK)
     return fail(Code::kPermissionDenied,
                 "only root may mount volume {}, because a pod has written it as a raw block device",
                 mount.volume);
   // The device of a mount that is to be removed may not exist any more.
-  if (!mount.job.has_unmount())
-    if (auto active = volumes::check_active(*device); !active) return active;
-  device_of(mount.job).Swap(&*device);
+  if (!mount.job.has_unmount()) RETURN_IF_ERROR(volumes::check_active(device));
+  device_of(mount.job).Swap(&device);
   return {};
 }
 

@@ -75,9 +75,8 @@ Result<std::shared_ptr<const std::vector<MountPoint>>> KnownMountTable::read() {
   if (!changes_) changes_.reset(::open(mountinfo_.c_str(), O_RDONLY | O_CLOEXEC));
   if (!changes_) return fail_errno(errno, mountinfo_);
   mounts_.reset();
-  auto mounts = read_mount_table(mountinfo_);
-  if (!mounts) return std::unexpected(std::move(mounts.error()));
-  mounts_ = std::make_shared<const std::vector<MountPoint>>(*std::move(mounts));
+  ASSIGN_OR_RETURN(auto mounts, read_mount_table(mountinfo_));
+  mounts_ = std::make_shared<const std::vector<MountPoint>>(std::move(mounts));
   return mounts_;
 }
 

@@ -100,29 +100,27 @@ Result<std::vector<std::string>> who_uses(std::uint32_t major, std::uint32_t min
   const dev_t device = makedev(major, minor);
   const std::string directory = directory_of(major, minor, sources);
   std::vector<std::string> users;
-  const auto mounts = mounts_in(sources.mountinfo);
-  if (!mounts) return std::unexpected(mounts.error());
-  for (const MountPoint& mount : *mounts)
+  ASSIGN_OR_RETURN(const auto mounts, mounts_in(sources.mountinfo));
+  for (const MountPoint& mount : mounts)
     if (mount.device == DeviceNumber{.major = major, .minor = minor})
       users.push_back(fmt::format("mounted at {}", mount.target));
-  add_node_mounts(*mounts, directory, users);
+  add_node_mounts(mounts, directory, users);
   const auto swaps = for_each_swap(sources.swaps, [&](libmnt_fs* entry) {
     if (is_device_node(mnt_fs_get_source(entry), device)) users.emplace_back("used as swap");
   });
-  if (!swaps) return std::unexpected(swaps.error());
-  if (auto added = add_holders(directory + "/holders", users); !added)
-    return std::unexpected(added.error());
+  RETURN_IF_ERROR(swaps);
+  RETURN_IF_ERROR(add_holders(directory + "/holders", users));
   sort_and_unite(users);
   return users;
 }
 
 Result<std::vector<std::string>> node_mounts(std::uint32_t major, std::uint32_t minor,
                                              const Sources& sources) {
-  const auto mounts =
-      mounts_in(sources.mountinfo, [](const std::string& /*path*/) { return std::nullopt; });
-  if (!mounts) return std::unexpected(mounts.error());
+  ASSIGN_OR_RETURN(const auto mounts, mounts_in(sources.mountinfo, [](const std::string& /*path*/) {
+                     return std::nullopt;
+                   }));
   std::vector<std::string> users;
-  add_node_mounts(*mounts, directory_of(major, minor, sources), users);
+  add_node_mounts(mounts, directory_of(major, minor, sources), users);
   sort_and_unite(users);
   return users;
 }

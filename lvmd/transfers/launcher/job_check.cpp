@@ -36,12 +36,10 @@ Status check_device(const internal::VolumeDevice& device,
 Status check_mover_job(const internal::MoverJob& job, const config::TransferSettings& limits,
                        std::span<const std::string> volume_groups,
                        const std::filesystem::path& sysfs) {
-  if (auto valid = check_job(job); !valid) return valid;
-  if (auto valid = check_settings(job.settings()); !valid) return valid;
-  if (auto valid =
-          check_below_roots("repository.location", job.repository().location(), limits.local_roots);
-      !valid)
-    return valid;
+  RETURN_IF_ERROR(check_job(job));
+  RETURN_IF_ERROR(check_settings(job.settings()));
+  RETURN_IF_ERROR(
+      check_below_roots("repository.location", job.repository().location(), limits.local_roots));
   return job.has_device() ? check_device(job.device(), volume_groups, sysfs) : Status{};
 }
 

@@ -147,13 +147,10 @@ class SupervisorModule final : public supervisor::Module {
 Result<std::unique_ptr<supervisor::Module>> make_supervisor_module(
     const supervisor::ModuleContext& context, supervisor::Host& host) {
   // The server's group may read the records.
-  if (auto made = make_folder(record_directory(context), 0750, context.server.gid); !made)
-    return std::unexpected(made.error());
-  if (auto made = make_folder(kCacheDirectory, 0700, 0); !made)
-    return std::unexpected(made.error());
+  RETURN_IF_ERROR(make_folder(record_directory(context), 0750, context.server.gid));
+  RETURN_IF_ERROR(make_folder(kCacheDirectory, 0700, 0));
   // The default root of local repositories.
-  if (auto made = make_folder(context.state_directory + "/repositories", 0700, 0); !made)
-    return std::unexpected(made.error());
+  RETURN_IF_ERROR(make_folder(context.state_directory + "/repositories", 0700, 0));
   return std::make_unique<SupervisorModule>(context, host);
 }
 

@@ -36,20 +36,18 @@ void MoverProcesses::start(const MoverUnit& unit, UniqueFd job, Done done) {
 void MoverProcesses::stop(const TransferKey& key, Done done) { done(end(key)); }
 
 Status MoverProcesses::end(const TransferKey& key) const {
-  const auto record = read_record(records_, key);
-  if (!record) return std::unexpected(record.error());
-  if (has_ended(record->transfer().phase())) return {};
-  const auto pid = static_cast<pid_t>(record->pid());
+  ASSIGN_OR_RETURN(const auto record, read_record(records_, key));
+  if (has_ended(record.transfer().phase())) return {};
+  const auto pid = static_cast<pid_t>(record.pid());
   if (pid <= 1) return fail(Code::kUnavailable, "{} is starting: try again", describe(key));
   const UniqueFd process{open_process(pid)};
   if (!process) return {};
   // The process is opened before the check: if it holds the lock and has that pid, it is the one
   // opened, because a pid is not reused while its process exists.
-  const auto locked = is_locked(records_, key);
-  if (!locked) return std::unexpected(locked.error());
+  ASSIGN_OR_RETURN(const auto locked, is_locked(records_, key));
   // Not by /proc/<pid>/exe, which is not readable without ptrace access, because a mover is not
   // dumpable.
-  if (!*locked || program_name(pid) != "lvmd-mover") return {};
+  if (!locked || program_name(pid) != "lvmd-mover") return {};
   if (::syscall(SYS_pidfd_send_signal, process.get(), SIGTERM, nullptr, 0) != 0 && errno != ESRCH)
     return fail_errno(errno, fmt::format("ask the mover of {} to end", key.id));
   return {};

@@ -34,7 +34,7 @@ Result<UniqueFd> seal_job(const internal::MoverJob& job) {
   std::string bytes = job.SerializeAsString();
   const Status written = write_all(fd.get(), bytes, "write a mover's job");
   ipc::wipe(bytes);
-  if (!written) return std::unexpected(written.error());
+  RETURN_IF_ERROR(written);
   if (::lseek(fd.get(), 0, SEEK_SET) != 0) return fail_errno(errno, "lseek");
   if (::fcntl(fd.get(), F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
     return fail_errno(errno, "seal a mover's job");

@@ -27,11 +27,10 @@ Status ResticProbe::begin() {
     const std::string why = errno_error(errno, program_).message;
     return fail(Code::kNotFound, "{}: {}", why, kWhereToGetRestic);
   }
-  auto process = Process::start({.arguments = {program_, "version"},
-                                 .output = ProcessSpec::kPipe,
-                                 .errors = ProcessSpec::kNull});
-  if (!process) return std::unexpected(process.error());
-  process_.emplace(*std::move(process));
+  ASSIGN_OR_RETURN(auto process, Process::start({.arguments = {program_, "version"},
+                                                 .output = ProcessSpec::kPipe,
+                                                 .errors = ProcessSpec::kNull}));
+  process_.emplace(std::move(process));
   deadline_ = Clock::now() + kVersionLimit;
   return {};
 }

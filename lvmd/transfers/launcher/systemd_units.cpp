@@ -176,7 +176,7 @@ Status SystemdUnits::open() {
     result = sd_bus_call_method_async(
         bus.get(), nullptr, kService, kPath, kInterface, "Subscribe",
         [](sd_bus_message*, void*, sd_bus_error*) { return 0; }, nullptr, "");
-  if (auto done = answer_of(result, "talk to systemd over D-Bus"); !done) return done;
+  RETURN_IF_ERROR(answer_of(result, "talk to systemd over D-Bus"));
   bus_ = std::move(bus);
   return {};
 }
@@ -225,8 +225,7 @@ Result<SystemdUnits::Message> SystemdUnits::message_of(const Order& order) const
   const int result = sd_bus_message_new_method_call(bus_.get(), &made, kService, kPath, kInterface,
                                                     order.unit ? "StartTransientUnit" : "StopUnit");
   Message message{made};
-  if (auto done = answer_of(result, "write to systemd"); !done)
-    return std::unexpected(done.error());
+  RETURN_IF_ERROR(answer_of(result, "write to systemd"));
   Writer writer{made};
   writer.append("ss", order.unit_name.c_str(), order.unit ? "fail" : "replace");
   if (order.unit) {
@@ -238,17 +237,15 @@ Result<SystemdUnits::Message> SystemdUnits::message_of(const Order& order) const
     });
     writer.append("a(sa(sv))", 0);
   }
-  if (auto done = answer_of(writer.result(), "write to systemd"); !done)
-    return std::unexpected(done.error());
+  RETURN_IF_ERROR(answer_of(writer.result(), "write to systemd"));
   return message;
 }
 
 Status SystemdUnits::send(Order& order) {
-  const auto message = message_of(order);
-  if (!message) return std::unexpected(message.error());
+  ASSIGN_OR_RETURN(const auto message, message_of(order));
   sd_bus_slot* slot = nullptr;
   const int result =
-      sd_bus_call_async(bus_.get(), &slot, message->get(), &on_reply, &order,
+      sd_bus_call_async(bus_.get(), &slot, message.get(), &on_reply, &order,
                         static_cast<std::uint64_t>(std::chrono::microseconds{kTimeLimit}.count()));
   order.slot.reset(slot);
   order.sent = result >= 0;

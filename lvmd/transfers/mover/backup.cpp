@@ -60,9 +60,9 @@ StepResult<Snapshot> store_files(const Task& task, const SnapshotTags& tags) {
   if (ended && *ended == kIncomplete && !summary.snapshot_id.empty()) {
     const auto forgotten = task.restic.run(
         {.name = "forget", .command = task.restic.commands().forget_only(summary.snapshot_id)});
-    if (!forgotten) return std::unexpected(forgotten.error());
+    RETURN_IF_ERROR(forgotten);
   }
-  if (!ended) return std::unexpected(ended.error());
+  RETURN_IF_ERROR(ended);
   if (*ended == kIncomplete) return std::unexpected(unreadable(task, "some of its files"));
   if (summary.snapshot_id.empty())
     return failed(code::kBackup, cause::kMoverFailed, "restic ended without making a snapshot");
@@ -122,22 +122,19 @@ std::optional<TransferFailure> take_status(const Task& task, const StatusMessage
 }
 
 StepResult<void> back_up(const Task& task) {
-  const auto there = task.restic.open();
-  if (!there) return std::unexpected(there.error());
-  if (!*there)
-    if (auto made = task.restic.make(); !made) return made;
-  if (auto removed = task.restic.remove_dead_locks(); !removed) return removed;
-  const auto known = task.restic.snapshots_of(task.job.id());
-  if (!known) return std::unexpected(known.error());
-  const auto stored = known->empty() ? store(task) : StepResult<Snapshot>{known->front()};
-  if (!stored) return std::unexpected(stored.error());
+  ASSIGN_OR_RETURN(const auto there, task.restic.open());
+  if (!there) RETURN_IF_ERROR(task.restic.make());
+  RETURN_IF_ERROR(task.restic.remove_dead_locks());
+  ASSIGN_OR_RETURN(const auto known, task.restic.snapshots_of(task.job.id()));
+  ASSIGN_OR_RETURN(const auto stored,
+                   known.empty() ? store(task) : StepResult<Snapshot>{known.front()});
 
-  const SnapshotTags tags = parse_tags(stored->tags);
-  task.transfer().set_snapshot_id(stored->id);
+  const SnapshotTags tags = parse_tags(stored.tags);
+  task.transfer().set_snapshot_id(stored.id);
   task.transfer().set_mode(tags.mode);
   task.transfer().set_fs_type(tags.fs_type);
   task.transfer().set_block_volume(tags.block_volume);
-  return task.job.verify() ? verify_stored(task, *stored) : StepResult<void>{};
+  return task.job.verify() ? verify_stored(task, stored) : StepResult<void>{};
 }
 
 StepResult<void> verify_stored(const Task& task, const Snapshot& snapshot) {

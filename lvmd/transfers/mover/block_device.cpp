@@ -47,8 +47,8 @@ Status BlockDevice::begin(std::uint64_t device_size) {
 }
 
 Status BlockDevice::write(std::uint64_t offset, std::string_view bytes) {
-  if (auto zeroed = zero_up_to(offset); !zeroed) return zeroed;
-  if (auto done = put(offset, bytes); !done) return done;
+  RETURN_IF_ERROR(zero_up_to(offset));
+  RETURN_IF_ERROR(put(offset, bytes));
   offset_ = offset + bytes.size();
   return on_progress_(offset_);
 }
@@ -59,17 +59,17 @@ Status BlockDevice::zero_up_to(std::uint64_t offset) {
   const std::uint64_t end = std::min(offset, tail_offset_);
   while (offset_ < end) {
     const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(end - offset_, kMaxRun));
-    const auto there = read_at(fd_.get(), offset_, count, fmt::format("read {}", path_));
-    if (!there) return std::unexpected(there.error());
-    if (there->size() != count)
+    ASSIGN_OR_RETURN(const auto there,
+                     read_at(fd_.get(), offset_, count, fmt::format("read {}", path_)));
+    if (there.size() != count)
       return fail(Code::kInternal, "{} is shorter than its reported size", path_);
     for (std::size_t at = 0; at < count; at += kBlockSize) {
-      const std::string_view block = std::string_view{*there}.substr(at, kBlockSize);
+      const std::string_view block = std::string_view{there}.substr(at, kBlockSize);
       if (is_zero(block)) continue;
-      if (auto done = put_now(offset_ + at, std::string(block.size(), '\0')); !done) return done;
+      RETURN_IF_ERROR(put_now(offset_ + at, std::string(block.size(), '\0')));
     }
     offset_ += count;
-    if (auto continues = on_progress_(offset_); !continues) return continues;
+    RETURN_IF_ERROR(on_progress_(offset_));
   }
   return {};
 }
@@ -84,7 +84,7 @@ Status BlockDevice::put(std::uint64_t offset, std::string_view bytes) {
       tail_.replace(offset - tail_offset_, count, bytes);
     } else {
       count = static_cast<std::size_t>(std::min<std::uint64_t>(count, tail_offset_ - offset));
-      if (auto done = put_now(offset, bytes.substr(0, count)); !done) return done;
+      RETURN_IF_ERROR(put_now(offset, bytes.substr(0, count)));
     }
     offset += count;
     bytes.remove_prefix(count);
@@ -98,18 +98,15 @@ Status BlockDevice::put_now(std::uint64_t offset, std::string_view bytes) {
 }
 
 Status BlockDevice::finish() {
-  if (auto zeroed = zero_up_to(stream_size_); !zeroed) return zeroed;
+  RETURN_IF_ERROR(zero_up_to(stream_size_));
   if (::fsync(fd_.get()) != 0) return fail_errno(errno, fmt::format("flush {}", path_));
   // Only the first MiB of a new thick volume is zeros.
-  const auto old_tail =
-      read_at(fd_.get(), tail_offset_, tail_.size(), fmt::format("read {}", path_));
-  if (!old_tail) return std::unexpected(old_tail.error());
+  ASSIGN_OR_RETURN(const auto old_tail,
+                   read_at(fd_.get(), tail_offset_, tail_.size(), fmt::format("read {}", path_)));
   // Writes the end before the beginning, because the signature at the beginning identifies the
   // content.
-  if (tail_ != *old_tail)
-    if (auto done = put_now(tail_offset_, tail_); !done) return done;
-  if (!is_zero(head_))
-    if (auto done = put_now(0, head_); !done) return done;
+  if (tail_ != old_tail) RETURN_IF_ERROR(put_now(tail_offset_, tail_));
+  if (!is_zero(head_)) RETURN_IF_ERROR(put_now(0, head_));
   if (::fsync(fd_.get()) != 0) return fail_errno(errno, fmt::format("flush {}", path_));
   return {};
 }

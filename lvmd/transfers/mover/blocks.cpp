@@ -81,9 +81,8 @@ StepResult<void> verify_blocks(const Task& task, const BlockStreamReader& stream
   task.transfer().mutable_progress()->set_total_bytes(stream.device_size());
   BlockSource source{task, stream.device_size()};
   for (;;) {
-    const auto bytes = source.next();
-    if (!bytes) return std::unexpected(bytes.error());
-    if (bytes->empty()) break;
+    ASSIGN_OR_RETURN(const auto bytes, source.next());
+    if (bytes.empty()) break;
   }
   v1::Verification& verification = *task.transfer().mutable_verification();
   verification.set_checked_bytes(stream.device_size());
@@ -115,7 +114,7 @@ StepResult<Snapshot> store_blocks(const Task& task, const SnapshotTags& tags) {
                                        .silent = false,
                                        .on_output = lines,
                                        .input = [&source] { return source.next(); }});
-  if (!ended) return std::unexpected(ended.error());
+  RETURN_IF_ERROR(ended);
   if (snapshot_id.empty())
     return failed(code::kBackup, cause::kMoverFailed, "restic ended without making a snapshot");
   return Snapshot{.id = snapshot_id, .time = {}, .tags = to_tags(tags)};
@@ -150,7 +149,7 @@ StepResult<void> restore_blocks(const Task& task, const std::string& snapshot_id
                                        .command = task.restic.commands().dump_blocks(snapshot_id),
                                        .silent = false,
                                        .on_output = on_output});
-  if (!ended) return std::unexpected(ended.error());
+  RETURN_IF_ERROR(ended);
   if (auto whole = stream.finish(); !whole) return std::unexpected(failure(whole.error()));
   const auto written = (*device)->finish();
   if (stopped) return std::unexpected(*std::move(stopped));

@@ -17,8 +17,7 @@ Result<UniqueFd> secret_file(std::string_view content) {
   // The name is visible only in /proc and reveals nothing.
   UniqueFd fd{::memfd_create("lvmd", MFD_CLOEXEC | MFD_ALLOW_SEALING)};
   if (!fd) return fail_errno(errno, "memfd_create");
-  if (auto written = write_all(fd.get(), content, "write to a memfd"); !written)
-    return std::unexpected(written.error());
+  RETURN_IF_ERROR(write_all(fd.get(), content, "write to a memfd"));
   if (::fcntl(fd.get(), F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
     return fail_errno(errno, "seal a memfd");
   return fd;
@@ -65,19 +64,13 @@ Result<SecretFiles> SecretFiles::make(std::string_view location, const v1::Repos
   SecretFiles files;
   const auto store = [](std::optional<UniqueFd>& into, std::string_view content) -> Status {
     if (content.empty()) return {};
-    auto file = secret_file(content);
-    if (!file) return std::unexpected(file.error());
-    into = std::move(*file);
+    ASSIGN_OR_RETURN(into, secret_file(content));
     return {};
   };
-  if (auto done = store(files.repository_, repository_url(location, credentials)); !done)
-    return std::unexpected(done.error());
-  if (auto done = store(files.password_, credentials.password()); !done)
-    return std::unexpected(done.error());
-  if (auto done = store(files.aws_, aws_credentials_file(credentials)); !done)
-    return std::unexpected(done.error());
-  if (auto done = store(files.certificates_, repository.ca_certificates()); !done)
-    return std::unexpected(done.error());
+  RETURN_IF_ERROR(store(files.repository_, repository_url(location, credentials)));
+  RETURN_IF_ERROR(store(files.password_, credentials.password()));
+  RETURN_IF_ERROR(store(files.aws_, aws_credentials_file(credentials)));
+  RETURN_IF_ERROR(store(files.certificates_, repository.ca_certificates()));
   if (!files.repository_ || !files.password_)
     return fail(Code::kInvalidArgument, "the repository or its password is empty");
   return files;

@@ -44,13 +44,11 @@ Result<internal::MoverJob> read_job(int fd) {
   internal::MoverJob job;
   const bool parsed = read && job.ParseFromString(bytes);
   ::explicit_bzero(bytes.data(), bytes.size());
-  if (!read) return std::unexpected(read.error());
+  RETURN_IF_ERROR(read);
   if (!parsed) return fail(Code::kFailedPrecondition, "cannot parse the job");
-  if (auto same = ipc::check_version(job.settings().version()); !same)
-    return std::unexpected(same.error());
-  if (auto valid = transfers::check_job(job); !valid) return std::unexpected(valid.error());
-  if (auto valid = transfers::check_settings(job.settings()); !valid)
-    return std::unexpected(valid.error());
+  RETURN_IF_ERROR(ipc::check_version(job.settings().version()));
+  RETURN_IF_ERROR(transfers::check_job(job));
+  RETURN_IF_ERROR(transfers::check_settings(job.settings()));
   return job;
 }
 

@@ -21,12 +21,11 @@ Status close_input() {
 }
 
 Status serve() {
-  if (auto hardened = harden_process(); !hardened) return hardened;
-  const auto job = read_job(STDIN_FILENO);
-  if (!job) return std::unexpected(job.error());
-  if (auto closed = close_input(); !closed) return closed;
+  RETURN_IF_ERROR(harden_process());
+  ASSIGN_OR_RETURN(const auto job, read_job(STDIN_FILENO));
+  RETURN_IF_ERROR(close_input());
   // The record contains the result, also of a failed transfer.
-  return do_transfer(*job);
+  return do_transfer(job);
 }
 
 }  // namespace

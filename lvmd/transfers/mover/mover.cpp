@@ -99,13 +99,10 @@ StepResult<void> do_operation(const internal::MoverJob& job, Supervision& superv
   Source source;
   if (transfers::needs_volume(job.operation())) {
     supervision.record().step("mounting");
-    auto found = inspect_volume(job);
-    if (!found) return std::unexpected(found.error());
-    source = std::move(*found);
+    ASSIGN_OR_RETURN(source, inspect_volume(job));
   }
-  const auto entered = enter(job, source, supervision);
-  if (!entered) return std::unexpected(entered.error());
-  if (!*entered) {
+  ASSIGN_OR_RETURN(const auto entered, enter(job, source, supervision));
+  if (!entered) {
     if (job.operation() != v1::OPERATION_RESTORE) return {};
     return failed(code::kRestore, cause::kRepositoryNotFound,
                   fmt::format("there is no repository at {}: correct repository.location",
@@ -128,15 +125,13 @@ StepResult<void> do_operation(const internal::MoverJob& job, Supervision& superv
 }  // namespace
 
 Status do_transfer(const internal::MoverJob& job) {
-  auto record = RecordWriter::begin(job);
-  if (!record) return std::unexpected(record.error());
-  auto supervision = Supervision::begin(job, *record);
-  if (!supervision) return std::unexpected(supervision.error());
+  ASSIGN_OR_RETURN(auto record, RecordWriter::begin(job));
+  ASSIGN_OR_RETURN(auto supervision, Supervision::begin(job, record));
   const std::string name = transfers::record_name({.operation = job.operation(), .id = job.id()});
-  auto done = do_operation(job, *supervision);
+  auto done = do_operation(job, supervision);
   if (done) {
     log::notice(fmt::format("{} succeeded", name));
-    return record->succeed();
+    return record.succeed();
   }
   TransferFailure& failure = done.error();
   // Redacts every message before it leaves the mover.
@@ -146,7 +141,7 @@ Status do_transfer(const internal::MoverJob& job) {
   else
     log::error(fmt::format("{} failed: {}: {}: {}", name, failure.error.code(),
                            failure.error.reason(), failure.error.message()));
-  return record->end(failure);
+  return record.end(failure);
 }
 
 }  // namespace lvmd::transfers::mover

@@ -39,13 +39,12 @@ Result<RecordWriter> RecordWriter::begin(const internal::MoverJob& job) {
   const std::string& path = job.settings().record_directory();
   UniqueFd directory{::open(path.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
   if (!directory) return fail_errno(errno, path);
-  auto lock = take_lock(job);
-  if (!lock) return std::unexpected(lock.error());
+  ASSIGN_OR_RETURN(auto lock, take_lock(job));
   internal::TransferRecord record = transfers::new_record(job, std::chrono::system_clock::now());
   record.set_pid(static_cast<std::uint32_t>(::getpid()));
   record.mutable_transfer()->set_phase(v1::PHASE_RUNNING);
-  RecordWriter writer{std::move(directory), std::move(*lock), std::move(record)};
-  if (auto written = writer.write(); !written) return std::unexpected(written.error());
+  RecordWriter writer{std::move(directory), std::move(lock), std::move(record)};
+  RETURN_IF_ERROR(writer.write());
   return writer;
 }
 

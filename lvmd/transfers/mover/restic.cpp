@@ -129,7 +129,7 @@ StepResult<int> Restic::call(ResticCall call) {
 
 StepResult<void> Restic::run(ResticCall call) {
   const auto ended = this->call(std::move(call));
-  if (!ended) return std::unexpected(ended.error());
+  RETURN_IF_ERROR(ended);
   return {};
 }
 
@@ -156,9 +156,8 @@ StepResult<std::optional<std::string>> Restic::output_of(ResticCall call) {
                   fmt::format("restic {} printed more than {} bytes", name, kMaxAnswer))
         .error();
   };
-  const auto ended = this->call(std::move(call));
-  if (!ended) return std::unexpected(ended.error());
-  if (*ended != 0) return std::nullopt;
+  ASSIGN_OR_RETURN(const auto ended, this->call(std::move(call)));
+  if (ended != 0) return std::nullopt;
   return answer;
 }
 
@@ -178,13 +177,12 @@ StepResult<bool> Restic::open(CommandLine list_locks) {
     if (!is_hopeless(explained, error.text, tried)) return std::nullopt;
     return TransferFailure{.error = std::move(explained)};
   };
-  const auto ids = output_of({.name = "list locks",
-                              .command = std::move(list_locks),
-                              .expected = {0, kNoRepository},
-                              .on_error = on_error});
-  if (!ids) return std::unexpected(ids.error());
-  locks_ = parse_ids(ids->value_or(""));
-  return ids->has_value();
+  ASSIGN_OR_RETURN(const auto ids, output_of({.name = "list locks",
+                                              .command = std::move(list_locks),
+                                              .expected = {0, kNoRepository},
+                                              .on_error = on_error}));
+  locks_ = parse_ids(ids.value_or(""));
+  return ids.has_value();
 }
 
 StepResult<void> Restic::make() { return run({.name = "init", .command = commands_.init()}); }
@@ -192,12 +190,12 @@ StepResult<void> Restic::make() { return run({.name = "init", .command = command
 StepResult<void> Restic::remove_dead_locks() {
   if (locks_.empty()) return {};
   for (const std::string& id : locks_) {
-    const auto text =
-        output_of({.name = "cat lock", .command = commands_.read_lock(id), .expected = {0, 1}});
-    if (!text) return std::unexpected(text.error());
+    ASSIGN_OR_RETURN(
+        const auto text,
+        output_of({.name = "cat lock", .command = commands_.read_lock(id), .expected = {0, 1}}));
     // The lock was removed in the meantime.
-    if (!*text) continue;
-    const auto lock = parse_lock(**text);
+    if (!text) continue;
+    const auto lock = parse_lock(*text);
     // `unlock` checks whether a lock's process is alive by sending SIGHUP. restic ignores it, but
     // another program that got the same pid may not.
     if (lock && lock->hostname == host_name() && is_alive(lock->pid) && !is_restic(lock->pid))
@@ -207,9 +205,9 @@ StepResult<void> Restic::remove_dead_locks() {
 }
 
 StepResult<std::vector<Snapshot>> Restic::snapshots_of(std::string_view backup_id) {
-  const auto text = output_of({.name = "snapshots", .command = commands_.snapshots_of(backup_id)});
-  if (!text) return std::unexpected(text.error());
-  auto snapshots = parse_snapshots(text->value_or(""));
+  ASSIGN_OR_RETURN(const auto text,
+                   output_of({.name = "snapshots", .command = commands_.snapshots_of(backup_id)}));
+  auto snapshots = parse_snapshots(text.value_or(""));
   if (!snapshots)
     return failed(supervision_.code(), cause::kMoverFailed, snapshots.error().message);
   std::ranges::sort(*snapshots, std::ranges::greater{}, &Snapshot::time);

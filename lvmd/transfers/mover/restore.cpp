@@ -33,15 +33,15 @@ StepResult<Snapshot> find_snapshot(const Task& task) {
                     task.job.repository().location(), what, id));
   };
   if (!task.job.backup_id().empty()) {
-    auto snapshots = task.restic.snapshots_of(task.job.backup_id());
-    if (!snapshots) return std::unexpected(snapshots.error());
-    if (snapshots->empty()) return missing("backup_id", task.job.backup_id());
-    return std::move(snapshots->front());
+    ASSIGN_OR_RETURN(auto snapshots, task.restic.snapshots_of(task.job.backup_id()));
+    if (snapshots.empty()) return missing("backup_id", task.job.backup_id());
+    return std::move(snapshots.front());
   }
-  const auto text = task.restic.output_of(
-      {.name = "cat snapshot", .command = task.restic.commands().snapshot(task.job.snapshot_id())});
-  if (!text) return std::unexpected(text.error());
-  auto snapshot = parse_snapshot(text->value_or(""));
+  ASSIGN_OR_RETURN(
+      const auto text,
+      task.restic.output_of({.name = "cat snapshot",
+                             .command = task.restic.commands().snapshot(task.job.snapshot_id())}));
+  auto snapshot = parse_snapshot(text.value_or(""));
   if (!snapshot) return missing("snapshot_id", task.job.snapshot_id());
   snapshot->id = task.job.snapshot_id();
   return *std::move(snapshot);
@@ -166,7 +166,7 @@ StepResult<void> verify_files(const Task& task, const Snapshot& snapshot, const 
   calls.push_back(
       restore_call(task, kCompare, task.restic.commands().compare_files(snapshot.id), compared));
   calls.push_back(metadata_call(task, snapshot.id));
-  if (auto ended = task.restic.run_together(std::move(calls)); !ended) return ended;
+  RETURN_IF_ERROR(task.restic.run_together(std::move(calls)));
   if (!compared) return no_summary(task, kCompare);
   v1::Verification& verification = *task.transfer().mutable_verification();
   verification.set_checked_bytes(compared->skipped_bytes);
@@ -214,21 +214,19 @@ StepResult<void> recognise(const Task& task, const Snapshot& snapshot, const Sna
 }  // namespace
 
 StepResult<void> restore(const Task& task) {
-  const auto there = task.restic.open();
-  if (!there) return std::unexpected(there.error());
-  if (!*there)
+  ASSIGN_OR_RETURN(const auto there, task.restic.open());
+  if (!there)
     return failed(code::kRestore, cause::kRepositoryNotFound,
                   fmt::format("there is no repository at {}: correct repository.location",
                               task.job.repository().location()));
-  if (auto removed = task.restic.remove_dead_locks(); !removed) return removed;
-  const auto snapshot = find_snapshot(task);
-  if (!snapshot) return std::unexpected(snapshot.error());
-  const SnapshotTags tags = parse_tags(snapshot->tags);
+  RETURN_IF_ERROR(task.restic.remove_dead_locks());
+  ASSIGN_OR_RETURN(const auto snapshot, find_snapshot(task));
+  const SnapshotTags tags = parse_tags(snapshot.tags);
   const bool known_type =
       std::ranges::find(model::kFileSystems, tags.fs_type) != model::kFileSystems.end();
   if (tags.mode == v1::MODE_AUTO || (tags.mode == v1::MODE_FILES && !known_type))
     return failed(code::kRestore, cause::kSnapshotNotFound,
-                  fmt::format("snapshot {} in repository {} is not a backup of lvmd", snapshot->id,
+                  fmt::format("snapshot {} in repository {} is not a backup of lvmd", snapshot.id,
                               task.job.repository().location()));
   if (tags.mode == v1::MODE_BLOCKS && task.job.only_files())
     return failed(
@@ -236,18 +234,18 @@ StepResult<void> restore(const Task& task) {
         fmt::format("udev would read the blocks of this backup on volume {}: restore it as "
                     "root, or onto a volume whose name is a UUID in lower case",
                     task.volume.name));
-  task.transfer().set_snapshot_id(snapshot->id);
+  task.transfer().set_snapshot_id(snapshot.id);
   task.transfer().set_mode(tags.mode);
   if (known_type) task.transfer().set_fs_type(tags.fs_type);
   task.transfer().set_block_volume(tags.block_volume);
-  if (auto fits = check_size(task, tags); !fits) return fits;
-  if (task.job.mark() != internal::RESTORE_MARK_BEGUN) return recognise(task, *snapshot, tags);
-  if (auto erased = erase_earlier_attempt(task, tags.mode); !erased) return erased;
-  if (tags.mode == v1::MODE_BLOCKS) return restore_blocks(task, snapshot->id);
+  RETURN_IF_ERROR(check_size(task, tags));
+  if (task.job.mark() != internal::RESTORE_MARK_BEGUN) return recognise(task, snapshot, tags);
+  RETURN_IF_ERROR(erase_earlier_attempt(task, tags.mode));
+  if (tags.mode == v1::MODE_BLOCKS) return restore_blocks(task, snapshot.id);
   task.record().step("mounting");
-  if (auto made = make_file_system(task, tags.fs_type); !made) return made;
-  if (auto written = write_files(task, *snapshot, tags.fs_type); !written) return written;
-  return verify_files(task, *snapshot, tags.fs_type);
+  RETURN_IF_ERROR(make_file_system(task, tags.fs_type));
+  RETURN_IF_ERROR(write_files(task, snapshot, tags.fs_type));
+  return verify_files(task, snapshot, tags.fs_type);
 }
 
 }  // namespace lvmd::transfers::mover

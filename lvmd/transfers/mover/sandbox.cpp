@@ -92,25 +92,20 @@ Status make_temporary_folder(std::uint64_t bytes) {
 Status build_root(const SandboxPlan& plan, const UniqueFd& cache) {
   if (::mount("tmpfs", kStage, "tmpfs", MS_NOSUID | MS_NOEXEC, "mode=0755,size=1m") != 0)
     return fail_errno(errno, "mount the sandbox's root");
-  for (const char* const path : kPrograms)
-    if (auto done = show_if_there(path); !done) return done;
-  for (const char* const path : kConfiguration)
-    if (auto done = show_if_there(path); !done) return done;
-  for (const char* const path : kDeviceNodes)
-    if (auto done = show(path, staged(path), 0); !done) return done;
+  for (const char* const path : kPrograms) RETURN_IF_ERROR(show_if_there(path));
+  for (const char* const path : kConfiguration) RETURN_IF_ERROR(show_if_there(path));
+  for (const char* const path : kDeviceNodes) RETURN_IF_ERROR(show(path, staged(path), 0));
   if (!plan.device_path.empty())
     for (const std::string& path : {std::string{kDevicePath}, numbered_path(plan.device_path)})
-      if (auto done = show(plan.device_path, staged(path), 0); !done) return done;
-  if (auto done = show("/proc", staged("/proc"), kReadOnly | MOUNT_ATTR_NOEXEC); !done) return done;
-  if (auto done = show(plan.restic_path, staged(kResticPath), kReadOnly); !done) return done;
+      RETURN_IF_ERROR(show(plan.device_path, staged(path), 0));
+  RETURN_IF_ERROR(show("/proc", staged("/proc"), kReadOnly | MOUNT_ATTR_NOEXEC));
+  RETURN_IF_ERROR(show(plan.restic_path, staged(kResticPath), kReadOnly));
   const auto show_open = [](const UniqueFd& directory, std::string_view path) {
     return show(fmt::format("/proc/self/fd/{}", directory.get()), staged(path), kData);
   };
-  if (auto done = show_open(cache, kCachePath); !done) return done;
-  if (plan.temporary_memory > 0)
-    if (auto done = make_temporary_folder(plan.temporary_memory); !done) return done;
-  if (plan.repository)
-    if (auto done = show_open(plan.repository, kRepositoryPath); !done) return done;
+  RETURN_IF_ERROR(show_open(cache, kCachePath));
+  if (plan.temporary_memory > 0) RETURN_IF_ERROR(make_temporary_folder(plan.temporary_memory));
+  if (plan.repository) RETURN_IF_ERROR(show_open(plan.repository, kRepositoryPath));
   std::error_code error;
   fs::create_directory(staged(kVolumePath), error);
   if (error) return fail(Code::kInternal, "{}: {}", kVolumePath, error.message());
@@ -164,7 +159,7 @@ Status enter_sandbox(const SandboxPlan& plan) {
   // Opened first, because the stage may hide the path.
   const UniqueFd cache{::open(plan.cache_directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
   if (!cache) return fail_errno(errno, plan.cache_directory);
-  if (auto done = build_root(plan, cache); !done) return done;
+  RETURN_IF_ERROR(build_root(plan, cache));
   return make_root();
 }
 

@@ -24,11 +24,10 @@ Supervision::Supervision(UniqueFd signals, RecordWriter& record, const internal:
 }
 
 Result<Supervision> Supervision::begin(const internal::MoverJob& job, RecordWriter& record) {
-  auto signals = watch_signals({SIGTERM, SIGINT});
-  if (!signals) return std::unexpected(signals.error());
+  ASSIGN_OR_RETURN(auto signals, watch_signals({SIGTERM, SIGINT}));
   // Without this, writing to a program that has ended would kill the mover.
   static_cast<void>(::signal(SIGPIPE, SIG_IGN));
-  return Supervision{std::move(*signals), record, job};
+  return Supervision{std::move(signals), record, job};
 }
 
 std::optional<TransferFailure> Supervision::check() {

@@ -71,19 +71,17 @@ Result<Volume> open_volume(const internal::VolumeDevice& device, const std::stri
 }
 
 Result<Contents> contents_of(const std::string& device_path) {
-  const auto found = probe::leading_signatures(device_path);
-  if (!found) return std::unexpected(found.error());
+  ASSIGN_OR_RETURN(const auto found, probe::leading_signatures(device_path));
   Contents contents;
-  if (found->empty()) {
-    const auto why = probe::why_not_blank(device_path);
-    if (!why) return std::unexpected(why.error());
-    if (*why) contents.not_blank = (*why)->why;
-    contents.in_use = *why && (*why)->in_use;
+  if (found.empty()) {
+    ASSIGN_OR_RETURN(const auto why, probe::why_not_blank(device_path));
+    if (why) contents.not_blank = why->why;
+    contents.in_use = why && why->in_use;
     return contents;
   }
   contents.has_signature = true;
   std::vector<std::string> types;
-  for (const probe::Signature& signature : *found) types.push_back(signature.type);
+  for (const probe::Signature& signature : found) types.push_back(signature.type);
   std::ranges::sort(types);
   types.erase(std::ranges::unique(types).begin(), types.end());
   contents.not_blank = fmt::format("it contains {}", fmt::join(types, " and "));
@@ -91,7 +89,7 @@ Result<Contents> contents_of(const std::string& device_path) {
       std::ranges::find(model::kFileSystems, types.front()) == model::kFileSystems.end())
     return contents;
   contents.fs_type = types.front();
-  contents.uuid = found->front().uuid;
+  contents.uuid = found.front().uuid;
   return contents;
 }
 
@@ -101,13 +99,11 @@ Status erase_own(const std::string& device_path, const std::string& fs_type) {
     if (!fd) return fail_errno(errno, fmt::format("open {} for writing", device_path));
     const off_t size = ::lseek(fd.get(), 0, SEEK_END);
     const off_t superblock = fs_type == "btrfs" ? kBtrfsSuperblock : 0;
-    if (auto done = zero(fd.get(), device_path, std::max(size - kMiB, kMiB), size); !done)
-      return done;
-    if (auto done = zero(fd.get(), device_path, 0, superblock); !done) return done;
-    if (auto done = zero(fd.get(), device_path, superblock + kPage, std::min(kMiB, size)); !done)
-      return done;
+    RETURN_IF_ERROR(zero(fd.get(), device_path, std::max(size - kMiB, kMiB), size));
+    RETURN_IF_ERROR(zero(fd.get(), device_path, 0, superblock));
+    RETURN_IF_ERROR(zero(fd.get(), device_path, superblock + kPage, std::min(kMiB, size)));
     if (::fsync(fd.get()) != 0) return fail_errno(errno, fmt::format("flush {}", device_path));
-    if (auto done = zero(fd.get(), device_path, superblock, superblock + kPage); !done) return done;
+    RETURN_IF_ERROR(zero(fd.get(), device_path, superblock, superblock + kPage));
     if (::fsync(fd.get()) != 0) return fail_errno(errno, fmt::format("flush {}", device_path));
   }
   return probe::make_blank(device_path);

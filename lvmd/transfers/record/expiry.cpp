@@ -23,16 +23,15 @@ std::vector<TransferKey> expired(std::span<const ListedRecord> records, Time now
 }
 
 Status expire(const std::filesystem::path& directory, Time now) {
-  const auto records = list_records(directory);
-  if (!records) return std::unexpected(records.error());
-  for (const TransferKey& key : expired(*records, now)) {
+  ASSIGN_OR_RETURN(const auto records, list_records(directory));
+  for (const TransferKey& key : expired(records, now)) {
     // A mover that runs this transfer again holds the lock.
     const auto lock = RecordLock::take(directory, key);
     if (!lock && lock.error().code == Code::kFailedPrecondition) continue;
-    if (!lock) return std::unexpected(lock.error());
+    RETURN_IF_ERROR(lock);
     const auto record = read_record(directory, key);
     if (!record || !has_ended(record->transfer().phase())) continue;
-    if (auto removed = remove_record(directory, key); !removed) return removed;
+    RETURN_IF_ERROR(remove_record(directory, key));
   }
   return {};
 }

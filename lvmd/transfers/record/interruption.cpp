@@ -37,12 +37,10 @@ Result<bool> settle_interrupted(const std::filesystem::path& directory, const Tr
                                 Time now) {
   const auto lock = RecordLock::take(directory, key);
   if (!lock && lock.error().code == Code::kFailedPrecondition) return false;
-  if (!lock) return std::unexpected(lock.error());
-  auto record = read_record(directory, key);
-  if (!record) return std::unexpected(record.error());
-  if (has_ended(record->transfer().phase())) return false;
-  if (auto written = write_record(directory, interrupted(*std::move(record), now)); !written)
-    return std::unexpected(written.error());
+  RETURN_IF_ERROR(lock);
+  ASSIGN_OR_RETURN(auto record, read_record(directory, key));
+  if (has_ended(record.transfer().phase())) return false;
+  RETURN_IF_ERROR(write_record(directory, interrupted(std::move(record), now)));
   return true;
 }
 

@@ -21,19 +21,17 @@ constexpr std::size_t kMaxSecret = 8192;
 constexpr std::size_t kSnapshotIdLength = 64;
 
 Status check_device(const internal::VolumeDevice& device) {
-  if (auto valid = model::check_lv_name("volume_group", device.volume_group()); !valid)
-    return valid;
+  RETURN_IF_ERROR(model::check_lv_name("volume_group", device.volume_group()));
   return model::check_lv_name("name", device.name());
 }
 
 Status check_repository(const v1::Repository& repository) {
-  if (auto valid = check_location("repository.location", repository.location()); !valid)
-    return valid;
+  RETURN_IF_ERROR(check_location("repository.location", repository.location()));
   if (repository.ca_certificates().size() > kMaxCertificates)
     return fail(Code::kInvalidArgument, "repository.ca_certificates has more than {} bytes",
                 kMaxCertificates);
   for (const auto& [name, value] : repository.options())
-    if (auto valid = check_option("repository.options", name, value); !valid) return valid;
+    RETURN_IF_ERROR(check_option("repository.options", name, value));
   return {};
 }
 
@@ -49,7 +47,7 @@ Status check_line(std::string_view field, std::string_view value) {
 
 // A value in the AWS credentials file, where it is enclosed in back quotes.
 Status check_key_value(std::string_view field, std::string_view value) {
-  if (auto valid = check_line(field, value); !valid) return valid;
+  RETURN_IF_ERROR(check_line(field, value));
   const auto is_plain = [](char c) { return c > ' ' && c < '\x7f' && c != '`' && c != '%'; };
   if (!std::ranges::all_of(value, is_plain))
     return fail(Code::kInvalidArgument,
@@ -69,14 +67,12 @@ Status check_credentials(const v1::Credentials& credentials, std::string_view lo
       {{"credentials.password", &credentials.password()},
        {"credentials.rest_user", &credentials.rest_user()},
        {"credentials.rest_password", &credentials.rest_password()}}};
-  for (const auto& [field, value] : lines)
-    if (auto valid = check_line(field, *value); !valid) return valid;
+  for (const auto& [field, value] : lines) RETURN_IF_ERROR(check_line(field, *value));
   const std::array<std::pair<std::string_view, const std::string*>, 3> keys{
       {{"credentials.access_key_id", &credentials.access_key_id()},
        {"credentials.secret_access_key", &credentials.secret_access_key()},
        {"credentials.session_token", &credentials.session_token()}}};
-  for (const auto& [field, value] : keys)
-    if (auto valid = check_key_value(field, *value); !valid) return valid;
+  for (const auto& [field, value] : keys) RETURN_IF_ERROR(check_key_value(field, *value));
   // Without keys restic would request the host's own keys from the cloud's metadata service.
   if (location.starts_with("s3:") &&
       (credentials.access_key_id().empty() || credentials.secret_access_key().empty()))
@@ -127,16 +123,13 @@ Status check_settings(const internal::MoverSettings& settings) {
 }
 
 Status check_job(const internal::MoverJob& job) {
-  if (auto valid = check_key({.operation = job.operation(), .id = job.id()}); !valid) return valid;
-  if (needs_volume(job.operation()))
-    if (auto valid = check_device(job.device()); !valid) return valid;
+  RETURN_IF_ERROR(check_key({.operation = job.operation(), .id = job.id()}));
+  if (needs_volume(job.operation())) RETURN_IF_ERROR(check_device(job.device()));
   if (!v1::Mode_IsValid(job.mode()))
     return fail(Code::kInvalidArgument, "mode {} is unknown", static_cast<int>(job.mode()));
-  if (auto valid = check_repository(job.repository()); !valid) return valid;
-  if (auto valid = check_credentials(job.credentials(), job.repository().location()); !valid)
-    return valid;
-  if (job.operation() == v1::OPERATION_RESTORE)
-    if (auto valid = check_restore(job); !valid) return valid;
+  RETURN_IF_ERROR(check_repository(job.repository()));
+  RETURN_IF_ERROR(check_credentials(job.credentials(), job.repository().location()));
+  if (job.operation() == v1::OPERATION_RESTORE) RETURN_IF_ERROR(check_restore(job));
   if (job.operation() == v1::OPERATION_DELETE)
     return model::check_transfer_id("backup_id", job.backup_id());
   return {};

@@ -104,7 +104,7 @@ Status check_record(const internal::TransferRecord& record) {
 }
 
 Result<std::string> to_bytes(const internal::TransferRecord& record) {
-  if (auto valid = check_record(record); !valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_record(record));
   std::string bytes = record.SerializeAsString();
   if (bytes.size() > kMaxRecord)
     return fail(Code::kInternal, "a transfer record has {} bytes, but at most {} are allowed",
@@ -117,7 +117,7 @@ Result<internal::TransferRecord> from_bytes(std::string_view bytes, const Transf
   if (bytes.size() > kMaxRecord ||
       !record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     return std::unexpected(bad("it is not a serialized record").error());
-  if (auto valid = check_record(record); !valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_record(record));
   if (key_of(record) != key) return std::unexpected(bad("it belongs to another transfer").error());
   return record;
 }

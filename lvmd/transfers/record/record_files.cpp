@@ -41,40 +41,38 @@ Status remove_file(const fs::path& path) {
 }  // namespace
 
 Result<internal::TransferRecord> read_record(const fs::path& directory, const TransferKey& key) {
-  if (auto valid = check_key(key); !valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_key(key));
   const fs::path path = directory / record_name(key);
   const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW)};
   if (!fd && errno == ENOENT)
     return fail(Code::kNotFound, "there is no {} with id \"{}\"", operation_name(key.operation),
                 key.id);
   if (!fd) return fail_errno(errno, path.string());
-  const auto bytes = read_all(fd.get(), path.string());
-  if (!bytes) return std::unexpected(bytes.error());
-  auto record = from_bytes(*bytes, key);
+  ASSIGN_OR_RETURN(const auto bytes, read_all(fd.get(), path.string()));
+  auto record = from_bytes(bytes, key);
   if (!record) return fail(Code::kInternal, "{}: {}", path.string(), record.error().message);
   return record;
 }
 
 Status write_record(const fs::path& directory, const internal::TransferRecord& record) {
-  const auto bytes = to_bytes(record);
-  if (!bytes) return std::unexpected(bytes.error());
+  ASSIGN_OR_RETURN(const auto bytes, to_bytes(record));
   const TransferKey key = key_of(record);
   const fs::path temporary = unfinished(directory, key);
   const fs::path path = directory / record_name(key);
   const UniqueFd fd{
       ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0640)};
   if (!fd) return fail_errno(errno, temporary.string());
-  if (auto done = set_group_and_mode(fd.get(), directory, temporary); !done) return done;
-  if (auto written = write_all(fd.get(), *bytes, temporary.string()); !written) return written;
+  RETURN_IF_ERROR(set_group_and_mode(fd.get(), directory, temporary));
+  RETURN_IF_ERROR(write_all(fd.get(), bytes, temporary.string()));
   if (::rename(temporary.c_str(), path.c_str()) != 0) return fail_errno(errno, path.string());
   return {};
 }
 
 Status remove_record(const fs::path& directory, const TransferKey& key) {
-  if (auto valid = check_key(key); !valid) return valid;
+  RETURN_IF_ERROR(check_key(key));
   for (const fs::path& path :
        {directory / record_name(key), unfinished(directory, key), directory / lock_name(key)})
-    if (auto removed = remove_file(path); !removed) return removed;
+    RETURN_IF_ERROR(remove_file(path));
   return {};
 }
 

@@ -22,7 +22,7 @@ struct flock whole_file() {
 }  // namespace
 
 Result<RecordLock> RecordLock::take(const fs::path& directory, const TransferKey& key) {
-  if (auto valid = check_key(key); !valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_key(key));
   const fs::path path = directory / lock_name(key);
   for (;;) {
     UniqueFd fd{::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640)};
@@ -46,7 +46,7 @@ Result<RecordLock> RecordLock::take(const fs::path& directory, const TransferKey
 }
 
 Result<bool> is_locked(const fs::path& directory, const TransferKey& key) {
-  if (auto valid = check_key(key); !valid) return std::unexpected(valid.error());
+  RETURN_IF_ERROR(check_key(key));
   const fs::path path = directory / lock_name(key);
   const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW)};
   if (!fd && errno == ENOENT) return false;

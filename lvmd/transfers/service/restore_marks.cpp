@@ -27,9 +27,8 @@ struct FoundVolume {
 };
 
 Result<FoundVolume> find_volume(const volumes::Backend& backend, const VolumeName& name) {
-  auto group = backend.read_model().group(name.volume_group);
-  if (!group) return std::unexpected(group.error());
-  const model::LogicalVolume* const lv = (*group)->find(name.name);
+  ASSIGN_OR_RETURN(auto group, backend.read_model().group(name.volume_group));
+  const model::LogicalVolume* const lv = group->find(name.name);
   if (lv == nullptr)
     return fail(Code::kNotFound, "volume group {} does not contain volume {}", name.volume_group,
                 name.name)
@@ -38,7 +37,7 @@ Result<FoundVolume> find_volume(const volumes::Backend& backend, const VolumeNam
   for (const model::DeviceClass& device_class : catalog->device_classes)
     if (device_class.volume_group == name.volume_group && model::is_volume_of(*lv, device_class))
       return FoundVolume{
-          .group = *std::move(group), .volume = lv, .device_class = device_class.name};
+          .group = std::move(group), .volume = lv, .device_class = device_class.name};
   return fail(Code::kUnavailable,
               "volume {} of volume group {} no longer belongs to a device class", name.name,
               name.volume_group)

@@ -39,22 +39,19 @@ internal::MoverJob job_of(v1::Operation operation, const Request& request) {
 template <typename Request>
 Status name_volume(const model::ClassCatalog& catalog, const Request& request,
                    internal::MoverJob& job) {
-  const auto device_class = volumes::find_class(catalog, request.device_class());
-  if (!device_class) return std::unexpected(device_class.error());
-  job.mutable_device()->set_volume_group((*device_class)->volume_group);
+  ASSIGN_OR_RETURN(const auto device_class, volumes::find_class(catalog, request.device_class()));
+  job.mutable_device()->set_volume_group(device_class->volume_group);
   job.mutable_device()->set_name(request.name());
   return {};
 }
 
 Status check_job_of_caller(const internal::MoverJob& job,
                            std::span<const std::string> local_roots) {
-  if (auto valid = model::check_transfer_id("id", job.id()); !valid) return valid;
-  if (job.has_device())
-    if (auto valid = model::check_lv_name("name", job.device().name()); !valid) return valid;
+  RETURN_IF_ERROR(model::check_transfer_id("id", job.id()));
+  if (job.has_device()) RETURN_IF_ERROR(model::check_lv_name("name", job.device().name()));
   constexpr std::string_view kLocation = "repository.location";
-  if (auto valid = check_location(kLocation, job.repository().location()); !valid) return valid;
-  if (auto valid = check_below_roots(kLocation, job.repository().location(), local_roots); !valid)
-    return valid;
+  RETURN_IF_ERROR(check_location(kLocation, job.repository().location()));
+  RETURN_IF_ERROR(check_below_roots(kLocation, job.repository().location(), local_roots));
   return check_job(job);
 }
 
@@ -70,12 +67,9 @@ Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
                                  std::span<const std::string> local_roots,
                                  const v1::StartBackupRequest& request) {
   internal::MoverJob job = job_of(v1::OPERATION_BACKUP, request);
-  if (auto valid = name_volume(catalog, request, job); !valid)
-    return std::unexpected(valid.error());
-  if (auto valid = with_reason(check_job_of_caller(job, local_roots)); !valid)
-    return std::unexpected(valid.error());
-  if (auto valid = with_reason(check_mode(request.mode())); !valid)
-    return std::unexpected(valid.error());
+  RETURN_IF_ERROR(name_volume(catalog, request, job));
+  RETURN_IF_ERROR(with_reason(check_job_of_caller(job, local_roots)));
+  RETURN_IF_ERROR(with_reason(check_mode(request.mode())));
   job.set_mode(request.mode());
   job.set_verify(request.verify());
   return job;
@@ -87,10 +81,8 @@ Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
   internal::MoverJob job = job_of(v1::OPERATION_RESTORE, request);
   job.set_snapshot_id(request.snapshot_id());
   job.set_backup_id(request.backup_id());
-  if (auto valid = name_volume(catalog, request, job); !valid)
-    return std::unexpected(valid.error());
-  if (auto valid = with_reason(check_job_of_caller(job, local_roots)); !valid)
-    return std::unexpected(valid.error());
+  RETURN_IF_ERROR(name_volume(catalog, request, job));
+  RETURN_IF_ERROR(with_reason(check_job_of_caller(job, local_roots)));
   return job;
 }
 
@@ -99,8 +91,7 @@ Result<internal::MoverJob> check(const model::ClassCatalog& /*catalog*/,
                                  const v1::DeleteBackupRequest& request) {
   internal::MoverJob job = job_of(v1::OPERATION_DELETE, request);
   job.set_backup_id(request.backup_id());
-  if (auto valid = with_reason(check_job_of_caller(job, local_roots)); !valid)
-    return std::unexpected(valid.error());
+  RETURN_IF_ERROR(with_reason(check_job_of_caller(job, local_roots)));
   return job;
 }
 
@@ -108,8 +99,7 @@ Result<internal::MoverJob> check(const model::ClassCatalog& /*catalog*/,
                                  std::span<const std::string> local_roots,
                                  const v1::StartCheckRequest& request) {
   internal::MoverJob job = job_of(v1::OPERATION_CHECK, request);
-  if (auto valid = with_reason(check_job_of_caller(job, local_roots)); !valid)
-    return std::unexpected(valid.error());
+  RETURN_IF_ERROR(with_reason(check_job_of_caller(job, local_roots)));
   return job;
 }
 
@@ -117,24 +107,23 @@ Status locate_volume(const model::ClassCatalog& catalog, const volumes::ReadMode
                      const std::string& device_class, model::Caller caller,
                      internal::MoverJob& job) {
   if (!job.has_device()) return {};
-  const auto found_class = volumes::find_class(catalog, device_class);
-  if (!found_class) return std::unexpected(found_class.error());
-  auto device = volumes::find_device(
-      read_model, **found_class, job.device().name(), caller,
-      job.operation() == v1::OPERATION_BACKUP ? volumes::Reads::kYes : volumes::Reads::kNo);
-  if (!device) return std::unexpected(device.error());
-  job.set_only_files(caller != model::Caller::kRoot && !model::is_object_uid(device->name()));
-  if (auto active = volumes::check_active(*device); !active) return active;
-  if (job.operation() == v1::OPERATION_BACKUP && device->writable())
+  ASSIGN_OR_RETURN(const auto found_class, volumes::find_class(catalog, device_class));
+  ASSIGN_OR_RETURN(auto device, volumes::find_device(
+                                    read_model, *found_class, job.device().name(), caller,
+                                    job.operation() == v1::OPERATION_BACKUP ? volumes::Reads::kYes
+                                                                            : volumes::Reads::kNo));
+  job.set_only_files(caller != model::Caller::kRoot && !model::is_object_uid(device.name()));
+  RETURN_IF_ERROR(volumes::check_active(device));
+  if (job.operation() == v1::OPERATION_BACKUP && device.writable())
     return fail(Code::kFailedPrecondition,
                 "volume {} is writable: create a read-only snapshot and back that up",
-                device->name())
+                device.name())
         .because(reason::kVolumeWritable);
-  if (job.operation() == v1::OPERATION_RESTORE && !device->writable())
+  if (job.operation() == v1::OPERATION_RESTORE && !device.writable())
     return fail(Code::kFailedPrecondition,
-                "volume {} is read-only: a restore needs a writable, blank volume", device->name())
+                "volume {} is read-only: a restore needs a writable, blank volume", device.name())
         .because(reason::kVolumeReadOnly);
-  *job.mutable_device() = *std::move(device);
+  *job.mutable_device() = std::move(device);
   return {};
 }
 

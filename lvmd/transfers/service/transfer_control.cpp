@@ -120,7 +120,7 @@ void TransferControl::send_start(internal::MoverJob& job) {
 
 TransferControl::TransferResult TransferControl::result_of(const TransferKey& key,
                                                            const Status& result) {
-  if (!result) return std::unexpected(result.error());
+  RETURN_IF_ERROR(result);
   const auto record = index_.look_up(key);
   if (!record) return std::unexpected(transfer_not_found(key));
   return record->transfer();

@@ -34,9 +34,8 @@ server::PendingCall<v1::Transfer>* wait_for_supervisor(const server::CallRecord&
 Status check_volume_access(const volumes::Backend& backend, const server::CallRecord& record,
                            const v1::Transfer& transfer) {
   if (record.is_from_root() || transfer.name().empty()) return {};
-  const auto group = backend.read_model().group(transfer.volume_group());
-  if (!group) return std::unexpected(group.error());
-  const model::LogicalVolume* const lv = (*group)->find(transfer.name());
+  ASSIGN_OR_RETURN(const auto group, backend.read_model().group(transfer.volume_group()));
+  const model::LogicalVolume* const lv = group->find(transfer.name());
   return lv == nullptr ? Status{} : model::check_access(volumes::caller_of(record), *lv);
 }
 

@@ -166,11 +166,11 @@ class SupervisorModule final : public supervisor::Module {
 
 Result<std::unique_ptr<supervisor::Module>> make_supervisor_module(
     const supervisor::ModuleContext& context, supervisor::Host& /*host*/) {
-  auto observer = supervisor::ProgramFile::open(context.program_directory + "/lvmd-observer");
-  if (!observer) return std::unexpected(observer.error());
-  auto worker = supervisor::ProgramFile::open(context.program_directory + "/lvmd-worker");
-  if (!worker) return std::unexpected(worker.error());
-  return std::make_unique<SupervisorModule>(context, std::move(*observer), std::move(*worker));
+  ASSIGN_OR_RETURN(auto observer,
+                   supervisor::ProgramFile::open(context.program_directory + "/lvmd-observer"));
+  ASSIGN_OR_RETURN(auto worker,
+                   supervisor::ProgramFile::open(context.program_directory + "/lvmd-worker"));
+  return std::make_unique<SupervisorModule>(context, std::move(observer), std::move(worker));
 }
 
 }  // namespace lvmd::volumes

@@ -10,19 +10,16 @@ namespace {
 
 Status serve() {
   ipc::Channel control{UniqueFd{STDIN_FILENO}};
-  auto frame = control.receive<internal::ControlFrame>();
-  if (!frame) return std::unexpected(frame.error());
-  if (!*frame) return {};
-  auto& [message, fds] = **frame;
+  ASSIGN_OR_RETURN(auto frame, control.receive<internal::ControlFrame>());
+  if (!frame) return {};
+  auto& [message, fds] = *frame;
   if (!message.has_observer() || fds.size() != 1)
     return fail(Code::kInternal, "the first control frame is not an observer's setup");
   ipc::require_version(message.observer().version());
-  auto uevents = devmapper::UeventListener::open();
-  if (!uevents) return std::unexpected(uevents.error());
-  auto pv_watch = devmapper::PvWatch::open();
-  if (!pv_watch) return std::unexpected(pv_watch.error());
+  ASSIGN_OR_RETURN(auto uevents, devmapper::UeventListener::open());
+  ASSIGN_OR_RETURN(auto pv_watch, devmapper::PvWatch::open());
   ObserverLoop loop{message.observer(), std::move(control), ipc::Channel{std::move(fds[0])},
-                    std::move(*uevents), std::move(*pv_watch)};
+                    std::move(uevents), std::move(pv_watch)};
   return loop.run();
 }
 

@@ -98,10 +98,10 @@ ObserverLoop::ObserverLoop(const internal::ObserverSetup& setup, ipc::Channel co
 Status ObserverLoop::run() {
   internal::ChildEvent ready;
   ready.mutable_ready();
-  if (auto sent = control_.send(ready); !sent) return sent;
+  RETURN_IF_ERROR(control_.send(ready));
   while (!stopping_) {
     work();
-    if (auto waited = wait_for_events(); !waited) return waited;
+    RETURN_IF_ERROR(wait_for_events());
   }
   return {};
 }

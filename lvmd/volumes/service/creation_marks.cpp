@@ -28,15 +28,13 @@ Status take_marks(const server::Context& context, internal::WorkerRequest& reque
   if (!request.has_create() && !request.has_snapshot()) return {};
   auto& marks = request.has_create() ? *request.mutable_create()->mutable_marks()
                                      : *request.mutable_snapshot()->mutable_marks();
-  const auto owner = value_of(context, kOwnerMetadata);
-  if (!owner) return std::unexpected(owner.error());
-  if (*owner) {
-    if (auto valid = check_owner(kOwnerMetadata, **owner); !valid) return valid;
-    marks.Add(model::owner_tag(**owner));
+  ASSIGN_OR_RETURN(const auto owner, value_of(context, kOwnerMetadata));
+  if (owner) {
+    RETURN_IF_ERROR(check_owner(kOwnerMetadata, *owner));
+    marks.Add(model::owner_tag(*owner));
   }
-  const auto restore = value_of(context, kRestoreMetadata);
-  if (!restore) return std::unexpected(restore.error());
-  if (!*restore) return {};
+  ASSIGN_OR_RETURN(const auto restore, value_of(context, kRestoreMetadata));
+  if (!restore) return {};
   if (request.has_snapshot())
     return fail(Code::kInvalidArgument,
                 "metadata {} is for CreateLV only: a restore needs a blank volume, and a snapshot "
@@ -45,8 +43,8 @@ Status take_marks(const server::Context& context, internal::WorkerRequest& reque
                 kRestoreMetadata)
         .because(reason::kInvalidCombination)
         .with(key::kField, kRestoreMetadata);
-  if (auto valid = model::check_transfer_id(kRestoreMetadata, **restore); !valid) return valid;
-  marks.Add(model::restore_begun_tag(**restore));
+  RETURN_IF_ERROR(model::check_transfer_id(kRestoreMetadata, *restore));
+  marks.Add(model::restore_begun_tag(*restore));
   return {};
 }
 

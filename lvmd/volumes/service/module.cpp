@@ -60,22 +60,21 @@ class ServerModuleImpl final : public ServerModule {
   Result<bool> handle(server::SupervisorFrame& frame) override {
     const internal::ControlFrame& message = frame.message;
     if (!message.has_worker_attached() && !message.has_observer_attached()) return false;
-    auto channel = server::take_channel(frame);
-    if (!channel) return std::unexpected(channel.error());
+    ASSIGN_OR_RETURN(auto channel, server::take_channel(frame));
     const Status attached =
         message.has_worker_attached()
-            ? backend_.attach_worker(message.worker_attached().volume_group(), std::move(*channel))
+            ? backend_.attach_worker(message.worker_attached().volume_group(), std::move(channel))
             : backend_.attach_observer(message.observer_attached().volume_group(),
-                                       std::move(*channel));
-    if (!attached) return std::unexpected(attached.error());
+                                       std::move(channel));
+    RETURN_IF_ERROR(attached);
     return true;
   }
 
   Status reconfigure(const internal::Configuration& configuration) override {
-    auto catalog = catalog_of(configuration.catalog(), configuration.volume_groups());
-    if (!catalog) return std::unexpected(catalog.error());
-    backend_.reconfigure(std::move(*catalog), {configuration.volume_groups().begin(),
-                                               configuration.volume_groups().end()});
+    ASSIGN_OR_RETURN(auto catalog,
+                     catalog_of(configuration.catalog(), configuration.volume_groups()));
+    backend_.reconfigure(std::move(catalog), {configuration.volume_groups().begin(),
+                                              configuration.volume_groups().end()});
     return {};
   }
 
@@ -95,9 +94,8 @@ class ServerModuleImpl final : public ServerModule {
 
 Result<std::unique_ptr<ServerModule>> make_server_module(server::Host& host,
                                                          const internal::ServerSetup& setup) {
-  auto catalog = catalog_of(setup.catalog(), setup.volume_groups());
-  if (!catalog) return std::unexpected(catalog.error());
-  return std::make_unique<ServerModuleImpl>(host, std::move(*catalog), setup);
+  ASSIGN_OR_RETURN(auto catalog, catalog_of(setup.catalog(), setup.volume_groups()));
+  return std::make_unique<ServerModuleImpl>(host, std::move(catalog), setup);
 }
 
 }  // namespace lvmd::volumes

@@ -18,9 +18,7 @@ namespace {
 // An Error when the class's volumes can't be listed completely.
 Result<ReadModel::View> view_of(const Result<ReadModel::View>& group,
                                 const model::DeviceClass& device_class) {
-  if (group)
-    if (auto exists = model::check_pool_exists(*group->group, device_class); !exists)
-      return std::unexpected(exists.error());
+  if (group) RETURN_IF_ERROR(model::check_pool_exists(*group->group, device_class));
   return group;
 }
 
@@ -38,18 +36,14 @@ Status check_owner(std::string_view field, const std::string& owner) {
 
 Result<CheckedChange> check_owner_change(const model::ClassCatalog& catalog,
                                          const v1::SetOwnerRequest& request) {
-  const auto device_class = find_class(catalog, request.device_class());
-  if (!device_class) return std::unexpected(device_class.error());
-  if (auto valid = model::check_lv_name("name", request.name()); !valid)
-    return std::unexpected(valid.error());
-  if (!request.owner().empty())
-    if (auto valid = check_owner("owner", request.owner()); !valid)
-      return std::unexpected(valid.error());
+  ASSIGN_OR_RETURN(const auto device_class, find_class(catalog, request.device_class()));
+  RETURN_IF_ERROR(model::check_lv_name("name", request.name()));
+  if (!request.owner().empty()) RETURN_IF_ERROR(check_owner("owner", request.owner()));
   CheckedChange change{
-      .volume_group = (*device_class)->volume_group, .volume = request.name(), .request = {}};
+      .volume_group = device_class->volume_group, .volume = request.name(), .request = {}};
   internal::ChangeTags& tags = *change.request.mutable_tags();
   tags.set_name(request.name());
-  tags.set_device_class((*device_class)->name);
+  tags.set_device_class(device_class->name);
   tags.add_replace(std::string{model::kOwnerKey});
   if (!request.owner().empty()) tags.add_add(model::owner_tag(request.owner()));
   return change;

@@ -98,7 +98,7 @@ Status ReadModel::check_available(std::string_view volume_group) const {
     const auto slot = slots_.find(volume_group);
     if (slot == slots_.end() || !slot->second.observed_unavailable) return {};
   }
-  if (const auto known = group(volume_group); !known) return std::unexpected(known.error());
+  RETURN_IF_ERROR(group(volume_group));
   return {};
 }
 
@@ -133,9 +133,7 @@ Result<ReadModel::View> ReadModel::view(std::string_view volume_group) const {
       view.responses = slot->second.responses;
     }
   }
-  auto group = group_in(state, volume_group);
-  if (!group) return std::unexpected(std::move(group.error()));
-  view.group = std::move(*group);
+  ASSIGN_OR_RETURN(view.group, group_in(state, volume_group));
   return view;
 }
 

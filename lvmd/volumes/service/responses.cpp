@@ -15,23 +15,21 @@ namespace {
 
 Result<proto::WatchItem> watch_item(const model::VolumeGroup& group,
                                     const model::DeviceClass& device_class) {
-  const auto available = model::available(group, device_class);
-  if (!available) return std::unexpected(available.error());
+  ASSIGN_OR_RETURN(const auto available, model::available(group, device_class));
   proto::WatchItem item;
   item.set_device_class(device_class.name);
   item.set_size_bytes(group.size().value);
-  item.set_free_bytes(available->value);
+  item.set_free_bytes(available.value);
   if (!device_class.is_thin()) return item;
 
-  const auto pool = model::find_thin_pool(group, *device_class.thin_pool);
-  if (!pool) return std::unexpected(pool.error());
+  ASSIGN_OR_RETURN(const auto pool, model::find_thin_pool(group, *device_class.thin_pool));
   item.set_free_bytes(group.free().value);
   proto::ThinPoolItem& thin = *item.mutable_thin_pool();
-  const model::PoolUsage usage = (*pool)->usage.value_or(model::PoolUsage{});
+  const model::PoolUsage usage = pool->usage.value_or(model::PoolUsage{});
   thin.set_data_percent(usage.data_percent);
   thin.set_metadata_percent(usage.metadata_percent);
-  thin.set_overprovision_bytes(available->value);
-  thin.set_size_bytes((*pool)->size.value);
+  thin.set_overprovision_bytes(available.value);
+  thin.set_size_bytes(pool->size.value);
   return item;
 }
 
@@ -70,8 +68,7 @@ void fill(proto::LogicalVolume& message, const model::LogicalVolume& lv) {
 
 Result<grpc::ByteBuffer> list_response(const ReadModel::View& view,
                                        const model::DeviceClass& device_class) {
-  if (auto exists = model::check_pool_exists(*view.group, device_class); !exists)
-    return std::unexpected(exists.error());
+  RETURN_IF_ERROR(model::check_pool_exists(*view.group, device_class));
   // Not the name of the class: after a reload, a class of the same name may have another pool.
   const std::string pool = device_class.thin_pool ? device_class.thin_pool->name : "";
   return view.responses->find_or_encode(pool, [&] { return encode_list(view, device_class); });

@@ -18,12 +18,10 @@ template <typename Take>
 Status read(const Backend& backend, server::CallRecord& record, const std::string& class_name,
             const Take& take) {
   const auto catalog = backend.catalog();
-  const auto device_class = find_class(*catalog, class_name);
-  if (!device_class) return std::unexpected(device_class.error());
-  record.set_volume_group((*device_class)->volume_group);
-  const auto view = backend.read_model().view((*device_class)->volume_group);
-  if (!view) return std::unexpected(view.error());
-  return take(*view, **device_class);
+  ASSIGN_OR_RETURN(const auto device_class, find_class(*catalog, class_name));
+  record.set_volume_group(device_class->volume_group);
+  ASSIGN_OR_RETURN(const auto view, backend.read_model().view(device_class->volume_group));
+  return take(view, *device_class);
 }
 
 Result<proto::GetLVListRequest> decode(const grpc::ByteBuffer& encoded) {
@@ -47,9 +45,8 @@ server::UnaryReactor* VgService::GetLVList(server::Context* context,
     const Status result = read(
         backend_, record, decoded->device_class(),
         [response](const ReadModel::View& view, const model::DeviceClass& device_class) -> Status {
-          auto encoded = list_response(view, device_class);
-          if (!encoded) return std::unexpected(encoded.error());
-          response->Swap(&*encoded);
+          ASSIGN_OR_RETURN(auto encoded, list_response(view, device_class));
+          response->Swap(&encoded);
           return {};
         });
     return answer(*context, record, result);
@@ -64,9 +61,8 @@ server::UnaryReactor* VgService::GetFreeBytes(server::Context* context,
     const Status result = read(
         backend_, record, request->device_class(),
         [response](const ReadModel::View& view, const model::DeviceClass& device_class) -> Status {
-          const auto free = model::available(*view.group, device_class);
-          if (!free) return std::unexpected(free.error());
-          response->set_free_bytes(free->value);
+          ASSIGN_OR_RETURN(const auto free, model::available(*view.group, device_class));
+          response->set_free_bytes(free.value);
           return {};
         });
     return answer(*context, record, result);

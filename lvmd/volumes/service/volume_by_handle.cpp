@@ -61,8 +61,7 @@ Failure perhaps_there(const std::string& handle, Error why) {
 
 Result<HandledVolume> volume_by_handle(const model::ClassCatalog& catalog,
                                        const ReadModel& read_model, const std::string& handle) {
-  if (auto valid = model::check_lv_name(kField, handle); !valid)
-    return std::unexpected(std::move(valid.error()));
+  RETURN_IF_ERROR(model::check_lv_name(kField, handle));
   std::set<std::string_view> names;
   for (const model::DeviceClass& device_class : catalog.device_classes)
     names.insert(device_class.volume_group);
@@ -86,8 +85,7 @@ Result<HandledVolume> volume_by_handle(const model::ClassCatalog& catalog,
     return fail(Code::kNotFound, "{}: no volume group of lvmd.yaml has a volume {}", kField, handle)
         .because(reason::kVolumeNotFound);
   HandledVolume& volume = found.front();
-  if (auto usable = check_usable(*volume.group, *volume.volume); !usable)
-    return std::unexpected(std::move(usable.error()));
+  RETURN_IF_ERROR(check_usable(*volume.group, *volume.volume));
   volume.device = device_of(*volume.group, *volume.volume);
   return std::move(volume);
 }

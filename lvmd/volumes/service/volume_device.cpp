@@ -46,18 +46,16 @@ Result<internal::VolumeDevice> find_device(const ReadModel& read_model,
                                            const model::DeviceClass& device_class,
                                            const std::string& volume, model::Caller caller,
                                            Reads reads) {
-  const auto view = read_model.view(device_class.volume_group);
-  if (!view) return std::unexpected(view.error());
-  if (auto exists = model::check_pool_exists(*view->group, device_class); !exists)
-    return std::unexpected(exists.error());
-  const model::LogicalVolume* const lv = view->group->find(volume);
-  if (lv == nullptr || !model::is_volume_of(*lv, device_class) || view->hidden->contains(volume))
+  ASSIGN_OR_RETURN(const auto view, read_model.view(device_class.volume_group));
+  RETURN_IF_ERROR(model::check_pool_exists(*view.group, device_class));
+  const model::LogicalVolume* const lv = view.group->find(volume);
+  if (lv == nullptr || !model::is_volume_of(*lv, device_class) || view.hidden->contains(volume))
     return fail(Code::kNotFound, "device class {} has no volume {}", device_class.name, volume)
         .because(reason::kVolumeNotFound);
   Status usable = model::check_access(caller, *lv);
   if (usable && reads == Reads::kYes) usable = model::check_restored("name", *lv);
-  if (!usable) return std::unexpected(usable.error());
-  return device_of(*view->group, *lv);
+  RETURN_IF_ERROR(usable);
+  return device_of(*view.group, *lv);
 }
 
 Status check_active(const internal::VolumeDevice& device) {

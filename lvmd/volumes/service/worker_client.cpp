@@ -16,9 +16,8 @@ namespace {
 ChangeOutcome outcome_of(const internal::WorkerReply& reply) {
   switch (reply.outcome_case()) {
     case internal::WorkerReply::kVolume: {
-      auto volume = ipc::from_proto(reply.volume());
-      if (!volume) return std::unexpected(std::move(volume.error()));
-      return std::optional{std::move(*volume)};
+      ASSIGN_OR_RETURN(auto volume, ipc::from_proto(reply.volume()));
+      return std::optional{std::move(volume)};
     }
     case internal::WorkerReply::kRemoved:
       return std::nullopt;
@@ -134,8 +133,7 @@ Status WorkerClient::check_ready() const {
                 volume_group_)
         .because(reason::kWorkerGone)
         .with(key::kVg, volume_group_);
-  if (const auto available = read_model_.check_available(volume_group_); !available)
-    return available;
+  RETURN_IF_ERROR(read_model_.check_available(volume_group_));
   const auto now = monotonic_now();
   if (const auto step = step_.current(); step && now - step->since > kStuckAfter)
     return stuck(step->what, step->since);

@@ -39,15 +39,13 @@ Status check_unused(std::string_view vg_id, const model::LogicalVolume& lv) {
   devmapper::DeviceMapper device_mapper;
   const auto deadline = std::chrono::steady_clock::now() + kOpenerLimit;
   for (;;) {
-    const auto device = device_mapper.device(vg_id, lv.id);
-    if (!device) return std::unexpected(device.error());
-    if (!*device) return {};
-    const model::DeviceState& now = **device;
+    ASSIGN_OR_RETURN(const auto device, device_mapper.device(vg_id, lv.id));
+    if (!device) return {};
+    const model::DeviceState& now = *device;
     if (now.open_count == 0) {
-      const auto mounted = mounts::node_mounts(now.major, now.minor);
-      if (!mounted) return std::unexpected(mounted.error());
-      if (mounted->empty()) return {};
-      return in_use(lv, *mounted, now);
+      ASSIGN_OR_RETURN(const auto mounted, mounts::node_mounts(now.major, now.minor));
+      if (mounted.empty()) return {};
+      return in_use(lv, mounted, now);
     }
     const auto users = mounts::who_uses(now.major, now.minor).value_or(std::vector<std::string>{});
     if (!users.empty() || std::chrono::steady_clock::now() > deadline)
@@ -64,12 +62,10 @@ Status check_blank(const model::LogicalVolume& lv) {
   if (model::content_of(lv).was_used())
     return fail(Code::kFailedPrecondition, "volume {} is not blank: it has been used", lv.name)
         .because(reason::kVolumeNotBlank);
-  const auto node = kernel_node(*lv.device);
-  if (!node) return std::unexpected(node.error());
-  const auto found = probe::why_not_blank(*node);
-  if (!found) return std::unexpected(found.error());
-  if (!*found) return {};
-  return fail(Code::kFailedPrecondition, "volume {} is not blank: {}", lv.name, (*found)->why)
+  ASSIGN_OR_RETURN(const auto node, kernel_node(*lv.device));
+  ASSIGN_OR_RETURN(const auto found, probe::why_not_blank(node));
+  if (!found) return {};
+  return fail(Code::kFailedPrecondition, "volume {} is not blank: {}", lv.name, found->why)
       .because(reason::kVolumeNotBlank);
 }
 

@@ -58,7 +58,7 @@ Status erase_ranges(int fd, const EraserJob& job, std::uint64_t discard_granular
     }
     if (at == job.size.value || at - flushed >= per_second) {
       if (::fsync(fd) != 0) return fail_errno(errno, "flush " + job.node);
-      if (auto saved = write_record(job.checkpoint, fmt::format("{}\n", at)); !saved) return saved;
+      RETURN_IF_ERROR(write_record(job.checkpoint, fmt::format("{}\n", at)));
       flushed = at;
       failpoint("eraser.flushed");
     }

@@ -33,9 +33,7 @@ constexpr const char* kFreedExtents = "freed extents";
 constexpr const char* kAllFreeSpace = "the free space";
 
 Status check_erasable(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
-  if (!lv.pool.empty())
-    if (const auto pool = model::find_usable_pool(group, {.name = lv.pool}); !pool)
-      return std::unexpected(pool.error());
+  if (!lv.pool.empty()) RETURN_IF_ERROR(model::find_usable_pool(group, {.name = lv.pool}));
   return check_not_needed(group, lv);
 }
 
@@ -201,32 +199,30 @@ void Erasures::start_next(model::VgState& state) {
 }
 
 Status Erasures::start(const model::LogicalVolume& lv, model::VgState& state) {
-  if (auto erasable = check_erasable(*state.group, lv); !erasable) return erasable;
-  if (auto unused = check_unused(state.group->id, lv); !unused) return unused;
+  RETURN_IF_ERROR(check_erasable(*state.group, lv));
+  RETURN_IF_ERROR(check_unused(state.group->id, lv));
   limit_backlog(lv.name, executor_);
   for (const lvm::LvmCommand& command :
        make_writable_commands(state.name, lv, needs_udev_sync(*state.group, lv)))
-    if (auto done = executor_.run(command); !done) return done;
+    RETURN_IF_ERROR(executor_.run(command));
   state = group_.read();
   if (!state.group) return std::unexpected(state.group.error());
   const model::LogicalVolume* const active = state.group->find(lv.name);
   if (active == nullptr || !active->is_active())
     return fail(Code::kInternal, "LVM did not activate it: check volume_list in lvm.conf");
-  const auto node = kernel_node(*active->device);
-  if (!node) return std::unexpected(node.error());
+  ASSIGN_OR_RETURN(const auto node, kernel_node(*active->device));
   // Zeros would allocate the whole thin volume.
   const bool discards = !lv.pool.empty() || model::erasure_of(lv) == model::ErasureKind::kDiscard;
-  const EraserJob job{.node = *node,
+  const EraserJob job{.node = node,
                       .uuid = model::mapped_uuid(state.group->id, lv.id),
                       .size = lv.size,
                       .method = discards ? model::Erase::kDiscard : model::Erase::kZero,
                       .rate_mib = rate_of(lv),
                       .checkpoint = checkpoint_of(lv)};
   const model::Bytes from = read_checkpoint(job.checkpoint);
-  auto process = start_eraser(job);
-  if (!process) return std::unexpected(process.error());
+  ASSIGN_OR_RETURN(auto process, start_eraser(job));
   running_.emplace(Running{
-      .lv = lv, .rate_mib = job.rate_mib, .resumed_at = from, .process = std::move(*process)});
+      .lv = lv, .rate_mib = job.rate_mib, .resumed_at = from, .process = std::move(process)});
   log::info(fmt::format("erasing {} ({}) from byte {} of {}", lv.path, model::name_of(job.method),
                         from.value, lv.size.value),
             {{log::kVg, state.name}, {log::kLv, lv.name}});

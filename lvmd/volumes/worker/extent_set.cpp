@@ -72,9 +72,8 @@ Result<std::optional<ExtentSet>> read_extents(const std::filesystem::path& file)
   const UniqueFd fd{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
   if (!fd && errno == ENOENT) return std::optional<ExtentSet>{};
   if (!fd) return fail_errno(errno, file.string());
-  const auto text = read_all(fd.get(), file.string());
-  if (!text) return std::unexpected(text.error());
-  std::istringstream words{*text};
+  ASSIGN_OR_RETURN(const auto text, read_all(fd.get(), file.string()));
+  std::istringstream words{text};
   ExtentSet set;
   for (ExtentRange range; words >> range.pv_id; set.push_back(range))
     if (!(words >> range.first >> range.end))

@@ -36,18 +36,14 @@ Result<const model::LogicalVolume*> find_volume(const model::VolumeGroup& group,
                                                 const model::ClassCatalog& catalog,
                                                 const std::string& class_name,
                                                 const std::string& name) {
-  const auto found = find_class(catalog, group, class_name);
-  if (!found) return std::unexpected(found.error());
-  const model::DeviceClass& device_class = **found;
-  if (auto valid = model::check_lv_name("name", name); !valid)
-    return std::unexpected(valid.error());
+  ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, class_name));
+  const model::DeviceClass& device_class = *found;
+  RETURN_IF_ERROR(model::check_lv_name("name", name));
   // Without its pool, e.g. a renamed one, a volume must not count as removed (P-STATE-2). If the
   // pool accepts no changes, LVM would remove the volume only from its own metadata (P-POOL-1).
-  if (auto usable = model::check_pool_usable(group, device_class); !usable)
-    return std::unexpected(usable.error());
-  auto volume = find_volume(group, name);
-  if (!volume) return volume;
-  const model::LogicalVolume* const lv = *volume;
+  RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
+  ASSIGN_OR_RETURN(auto volume, find_volume(group, name));
+  const model::LogicalVolume* const lv = volume;
   if (!model::is_volume_of(*lv, device_class))
     return fail(Code::kFailedPrecondition, "{} is {}, not a volume of device class {}", name,
                 model::kind_of(*lv), device_class.name)
@@ -60,7 +56,7 @@ Result<const model::LogicalVolume*> find_volume(const model::VolumeGroup& group,
 Status check_caller(model::Caller caller, const model::VolumeGroup& group, std::string_view name,
                     std::string_view source) {
   if (const model::LogicalVolume* const lv = group.find(name))
-    if (auto permitted = model::check_access(caller, *lv); !permitted) return permitted;
+    RETURN_IF_ERROR(model::check_access(caller, *lv));
   const model::LogicalVolume* const origin = group.find(source);
   if (origin == nullptr) return {};
   // A copy may be one of a restored volume.

@@ -45,7 +45,7 @@ Result<model::VgAccess> GroupReader::refresh_access() {
 Status GroupReader::refresh_settings() { return discovery_.refresh_settings(); }
 
 Result<std::optional<UniqueFd>> GroupReader::take_lock() {
-  if (auto refreshed = refresh_settings(); !refreshed) return std::unexpected(refreshed.error());
+  RETURN_IF_ERROR(refresh_settings());
   return lvm::take_vg_lock(volume_group_, settings().locking_dir);
 }
 

@@ -28,7 +28,7 @@ Status sync_directory(const fs::path& path) {
 // Creates the directory and its parents.
 Status make_directory(const fs::path& path) {
   if (std::error_code error; !fs::exists(path.parent_path(), error))
-    if (auto made = make_directory(path.parent_path()); !made) return made;
+    RETURN_IF_ERROR(make_directory(path.parent_path()));
   if (::mkdir(path.c_str(), 0700) == 0) return sync_directory(path.parent_path());
   if (errno == EEXIST) return {};
   return fail_errno(errno, path.string());
@@ -38,7 +38,7 @@ Status write_whole(const fs::path& path, std::string_view text) {
   const fs::path unfinished = path.parent_path() / kUnfinishedIntent;
   const UniqueFd fd{::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
   if (!fd) return fail_errno(errno, unfinished.string());
-  if (auto written = write_all(fd.get(), text, unfinished.string()); !written) return written;
+  RETURN_IF_ERROR(write_all(fd.get(), text, unfinished.string()));
   if (::fsync(fd.get()) != 0 || ::rename(unfinished.c_str(), path.c_str()) != 0)
     return fail_errno(errno, path.string());
   return sync_directory(path.parent_path());
@@ -47,7 +47,7 @@ Status write_whole(const fs::path& path, std::string_view text) {
 }  // namespace
 
 Status write_record(const fs::path& file, std::string_view text) {
-  if (auto made = make_directory(file.parent_path()); !made) return made;
+  RETURN_IF_ERROR(make_directory(file.parent_path()));
   return write_whole(file, text);
 }
 
@@ -59,8 +59,8 @@ IntentLog::IntentLog(const fs::path& state_directory, std::string_view volume_gr
 Result<IntentLog> IntentLog::open(const fs::path& state_directory, std::string_view volume_group) {
   IntentLog log{state_directory, volume_group};
   for (const fs::path& folder : {log.new_, log.present_}) {
-    if (auto made = make_directory(folder); !made) return std::unexpected(made.error());
-    if (auto read = log.read(folder); !read) return std::unexpected(read.error());
+    RETURN_IF_ERROR(make_directory(folder));
+    RETURN_IF_ERROR(log.read(folder));
   }
   return log;
 }
@@ -87,7 +87,7 @@ Status IntentLog::read(const fs::path& folder) {
 
 Status IntentLog::begin(const Intent& intent) {
   const fs::path path = (intent.hides_volume() ? new_ : present_) / intent.volume;
-  if (auto written = write_whole(path, to_text(intent)); !written) return written;
+  RETURN_IF_ERROR(write_whole(path, to_text(intent)));
   open_.insert_or_assign(intent.volume, intent);
   return {};
 }
@@ -96,7 +96,7 @@ Status IntentLog::end(std::string_view volume) {
   for (const fs::path& folder : {new_, present_}) {
     const fs::path path = folder / volume;
     if (::unlink(path.c_str()) == 0) {
-      if (auto synced = sync_directory(path.parent_path()); !synced) return synced;
+      RETURN_IF_ERROR(sync_directory(path.parent_path()));
     } else if (errno != ENOENT) {
       return fail_errno(errno, path.string());
     }

@@ -44,16 +44,15 @@ void add_with_parts(const model::VolumeGroup& group, const model::LogicalVolume&
 Status remove_selected(GroupReader& reader, const model::VolumeGroup& group, std::string_view cause,
                        const std::function<Devices(const Devices&)>& select) {
   auto all = devmapper::list_group_devices(group.id);
-  if (!all) return std::unexpected(all.error());
+  RETURN_IF_ERROR(all);
   if (select(*all).empty()) return {};
-  const auto lock = reader.take_lock();
-  if (!lock) return std::unexpected(lock.error());
-  if (!*lock) return fail(Code::kAborted, "another process holds LVM's lock of {}", group.name);
+  ASSIGN_OR_RETURN(const auto lock, reader.take_lock());
+  if (!lock) return fail(Code::kAborted, "another process holds LVM's lock of {}", group.name);
   // Without the lock, the list may have shown the middle of another process's LVM command.
   all = devmapper::list_group_devices(group.id);
-  if (!all) return std::unexpected(all.error());
+  RETURN_IF_ERROR(all);
   const Devices selected = select(*all);
-  if (auto removed = devmapper::remove_devices(selected); !removed) return removed;
+  RETURN_IF_ERROR(devmapper::remove_devices(selected));
   for (const GroupDevice& device : selected)
     log::notice(
         fmt::format("removed the device {}, which {} left behind", device.listed.name, cause),
@@ -66,22 +65,20 @@ Status remove_selected(GroupReader& reader, const model::VolumeGroup& group, std
 Status check_device_size(const model::LogicalVolume& lv) {
   // The size of a thick snapshot's device depends on its origin.
   if (!lv.is_active() || lv.role == model::LvRole::kCowSnapshot) return {};
-  const auto size = device_size(*lv.device);
-  if (!size) return std::unexpected(size.error());
-  if (*size == lv.size) return {};
+  ASSIGN_OR_RETURN(const auto size, device_size(*lv.device));
+  if (size == lv.size) return {};
   return kernel_differs(lv, fmt::format("has {} bytes in the kernel and {} in the metadata",
-                                        size->value, lv.size.value));
+                                        size.value, lv.size.value));
 }
 
 Status check_kernel(const model::VolumeGroup& after, const model::LogicalVolume& lv) {
   const auto now = std::ranges::find(after.logical_volumes, lv.id, &model::LogicalVolume::id);
   if (now == after.logical_volumes.end() || model::erasure_of(*now)) {
-    const auto device = devmapper::DeviceMapper{}.device(after.id, lv.id);
-    if (!device) return std::unexpected(device.error());
-    if (*device) return kernel_differs(lv, "was removed, but its device still exists");
+    ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(after.id, lv.id));
+    if (device) return kernel_differs(lv, "was removed, but its device still exists");
   } else {
     if (lv.is_active() && !now->is_active()) return kernel_differs(lv, "is no longer active");
-    if (auto equal = check_device_size(*now); !equal) return equal;
+    RETURN_IF_ERROR(check_device_size(*now));
   }
   const model::LogicalVolume* const pool = after.find(lv.pool);
   if (pool == nullptr || !pool->pool_condition ||

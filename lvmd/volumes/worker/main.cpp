@@ -75,46 +75,40 @@ Result<std::optional<UniqueFd>> await_lock(const internal::WorkerSetup& setup,
 
 Status serve() {
   // A signal must not interrupt an LVM command. The worker stops when a channel closes.
-  if (auto blocked = block_signals({SIGTERM, SIGINT, SIGHUP}); !blocked) return blocked;
-  auto signals = watch_signals({kErasureSignal});
-  if (!signals) return std::unexpected(signals.error());
+  RETURN_IF_ERROR(block_signals({SIGTERM, SIGINT, SIGHUP}));
+  ASSIGN_OR_RETURN(auto signals, watch_signals({kErasureSignal}));
   ipc::Channel control{UniqueFd{STDIN_FILENO}};
-  auto frame = control.receive<internal::ControlFrame>();
-  if (!frame) return std::unexpected(frame.error());
-  if (!*frame) return {};
-  auto& [message, fds] = **frame;
+  ASSIGN_OR_RETURN(auto frame, control.receive<internal::ControlFrame>());
+  if (!frame) return {};
+  auto& [message, fds] = *frame;
   if (!message.has_worker() || fds.size() != 1)
     return fail(Code::kInternal, "the first control frame is not a worker's setup");
   ipc::require_version(message.worker().version());
   const internal::WorkerSetup& setup = message.worker();
-  auto catalog = ipc::from_proto(setup.catalog());
-  if (!catalog) return std::unexpected(catalog.error());
+  ASSIGN_OR_RETURN(auto catalog, ipc::from_proto(setup.catalog()));
   ipc::Channel server{std::move(fds[0])};
-  const auto lock = await_lock(setup, control, server);
-  if (!lock) return std::unexpected(lock.error());
-  if (!*lock) return {};
+  ASSIGN_OR_RETURN(const auto lock, await_lock(setup, control, server));
+  if (!lock) return {};
   lvm::keep_aio_context();
   // Before LVM suspends a device, it allocates 10 MB, writes to each page, and locks the memory.
   keep_free_memory();
   const std::filesystem::path runtime_directory{setup.runtime_directory()};
-  const auto lvm =
-      lvm::open_runner({setup.lvm_command_prefix().begin(), setup.lvm_command_prefix().end()});
-  if (!lvm) return std::unexpected(lvm.error());
-  auto intents = IntentLog::open(setup.state_directory(), setup.volume_group());
-  if (!intents) return std::unexpected(intents.error());
-  auto uevents = devmapper::UeventListener::open(devmapper::EventSource::kKernelAndUdev);
-  if (!uevents) return std::unexpected(uevents.error());
+  ASSIGN_OR_RETURN(const auto lvm, lvm::open_runner({setup.lvm_command_prefix().begin(),
+                                                     setup.lvm_command_prefix().end()}));
+  ASSIGN_OR_RETURN(auto intents, IntentLog::open(setup.state_directory(), setup.volume_group()));
+  ASSIGN_OR_RETURN(auto uevents,
+                   devmapper::UeventListener::open(devmapper::EventSource::kKernelAndUdev));
   ServiceLoop loop{
       {.volume_group = setup.volume_group(),
-       .catalog = std::move(*catalog),
+       .catalog = std::move(catalog),
        .lvm = state::lvm_program(setup),
        .lvm_path = setup.lvm_path(),
-       .intents = std::move(*intents),
+       .intents = std::move(intents),
        .activated = {runtime_directory / fmt::format("{}.activated", setup.volume_group()),
                      read_boot_id()},
-       .uevents = *std::move(uevents)},
-      **lvm,
-      {.control = std::move(control), .server = std::move(server), .signals = std::move(*signals)}};
+       .uevents = std::move(uevents)},
+      *lvm,
+      {.control = std::move(control), .server = std::move(server), .signals = std::move(signals)}};
   return loop.run();
 }
 

@@ -13,9 +13,8 @@ namespace {
 
 // A new thin volume reads as zeros. Writing zeros would allocate space in the pool.
 Status expect_blank(const std::string& node) {
-  const auto found = probe::signatures(node);
-  if (!found) return std::unexpected(found.error());
-  return found->empty() ? Status{} : probe::make_blank(node);
+  ASSIGN_OR_RETURN(const auto found, probe::signatures(node));
+  return found.empty() ? Status{} : probe::make_blank(node);
 }
 
 }  // namespace
@@ -36,17 +35,13 @@ std::optional<lvm::LvmCommand> next_step(const model::VolumeGroup& group,
 Status make_ready(const model::LogicalVolume& lv, const Intent& intent, LvmExecutor& executor) {
   if (!lv.is_active()) return fail(Code::kInternal, "{} is not active", lv.path);
   if (intent.kind == Intent::Kind::kCreate) {
-    const auto node = kernel_node(*lv.device);
-    if (!node) return std::unexpected(node.error());
+    ASSIGN_OR_RETURN(const auto node, kernel_node(*lv.device));
     const auto step = executor.announce("blkid", lv.name, kProbeLimit);
-    if (auto blank =
-            lv.role == model::LvRole::kThin ? expect_blank(*node) : probe::make_blank(*node);
-        !blank)
-      return blank;
+    RETURN_IF_ERROR(lv.role == model::LvRole::kThin ? expect_blank(node) : probe::make_blank(node));
   }
   await_removals(lv, executor);
   const VolumeLinks links = links_of(executor.volume_group(), lv.name);
-  if (auto linked = make_links(links, *lv.device); !linked) return linked;
+  RETURN_IF_ERROR(make_links(links, *lv.device));
   if (intent.kind == Intent::Kind::kCreate && lv.role != model::LvRole::kThin)
     executor.scan_later(lv);
   return {};

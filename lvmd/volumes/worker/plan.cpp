@@ -32,8 +32,7 @@ std::vector<std::string> tags_of(std::span<const std::string> arguments) {
 }
 
 Status check_marks(std::span<const std::string> marks) {
-  for (const std::string& mark : marks)
-    if (auto valid = model::check_mark(mark); !valid) return valid;
+  for (const std::string& mark : marks) RETURN_IF_ERROR(model::check_mark(mark));
   return {};
 }
 
@@ -49,8 +48,7 @@ Intent intent_of(Intent::Kind kind, const model::VolumeGroup& group, const std::
 
 // Refuses a plan with a command that LVM cannot parse, before any command runs.
 Result<Plan> checked(Plan plan) {
-  for (const lvm::LvmCommand& command : plan.commands)
-    if (const auto line = command.line(); !line) return std::unexpected(line.error());
+  for (const lvm::LvmCommand& command : plan.commands) RETURN_IF_ERROR(command.line());
   return plan;
 }
 
@@ -58,21 +56,15 @@ Result<Plan> checked(Plan plan) {
 
 Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
                          const CreateRequest& request) {
-  const auto found = find_class(catalog, group, request.device_class);
-  if (!found) return std::unexpected(found.error());
-  const model::DeviceClass& device_class = **found;
-  if (auto valid = model::check_new_lv_name("name", request.name, group.name); !valid)
-    return std::unexpected(valid.error());
-  auto tags = model::distinct_tags(request.tags);
-  if (!tags) return std::unexpected(tags.error());
-  if (auto valid = check_marks(request.marks); !valid) return std::unexpected(valid.error());
-  if (auto valid = model::check_option_class(catalog, request.option_class); !valid)
-    return std::unexpected(valid.error());
+  ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, request.device_class));
+  const model::DeviceClass& device_class = *found;
+  RETURN_IF_ERROR(model::check_new_lv_name("name", request.name, group.name));
+  ASSIGN_OR_RETURN(auto tags, model::distinct_tags(request.tags));
+  RETURN_IF_ERROR(check_marks(request.marks));
+  RETURN_IF_ERROR(model::check_option_class(catalog, request.option_class));
   const auto requested = static_cast<std::int64_t>(request.size.value);
-  if (auto valid = model::check_create_size(device_class, requested); !valid)
-    return std::unexpected(valid.error());
-  if (auto usable = model::check_pool_usable(group, device_class); !usable)
-    return std::unexpected(usable.error());
+  RETURN_IF_ERROR(model::check_create_size(device_class, requested));
+  RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
 
   const model::OptionClass* const option_class =
       request.option_class.empty() ? nullptr : catalog.find_option_class(request.option_class);
@@ -86,11 +78,11 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
                         .ownership = {.device_class = device_class.name,
                                       .size = size,
                                       .option_class = request.option_class},
-                        .caller_tags = *std::move(tags),
+                        .caller_tags = std::move(tags),
                         .configured_tags = tags_of(arguments),
                         .marks = request.marks};
   if (const model::LogicalVolume* const existing = group.find(request.name)) {
-    if (auto same = check_identical(*existing, spec); !same) return std::unexpected(same.error());
+    RETURN_IF_ERROR(check_identical(*existing, spec));
     return Plan{};
   }
 
@@ -98,8 +90,7 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
   const Status certain = check_space(group, device_class, option_class, size);
   if (!certain && !check_growth(group, device_class, layout, size))
     return std::unexpected(certain.error());
-  if (auto fits = model::check_metadata_space(group, model::least_text(spec.caller_tags)); !fits)
-    return std::unexpected(fits.error());
+  RETURN_IF_ERROR(model::check_metadata_space(group, model::least_text(spec.caller_tags)));
   const NewVolume volume{.name = request.name,
                          .size = size,
                          .extents = extents,
@@ -116,22 +107,15 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
 
 Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
                            const SnapshotRequest& request) {
-  const auto found = find_class(catalog, group, request.device_class);
-  if (!found) return std::unexpected(found.error());
-  const model::DeviceClass& device_class = **found;
-  if (auto valid = model::check_snapshot_class(device_class); !valid)
-    return std::unexpected(valid.error());
-  if (auto valid = model::check_new_lv_name("name", request.name, group.name); !valid)
-    return std::unexpected(valid.error());
-  auto tags = model::distinct_tags(request.tags);
-  if (!tags) return std::unexpected(tags.error());
-  if (auto valid = check_marks(request.marks); !valid) return std::unexpected(valid.error());
-  if (auto valid = model::check_lv_name("source_volume", request.source); !valid)
-    return std::unexpected(valid.error());
-  if (auto valid = model::check_access_type(request.access_type); !valid)
-    return std::unexpected(valid.error());
-  if (auto usable = model::check_pool_usable(group, device_class); !usable)
-    return std::unexpected(usable.error());
+  ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, request.device_class));
+  const model::DeviceClass& device_class = *found;
+  RETURN_IF_ERROR(model::check_snapshot_class(device_class));
+  RETURN_IF_ERROR(model::check_new_lv_name("name", request.name, group.name));
+  ASSIGN_OR_RETURN(auto tags, model::distinct_tags(request.tags));
+  RETURN_IF_ERROR(check_marks(request.marks));
+  RETURN_IF_ERROR(model::check_lv_name("source_volume", request.source));
+  RETURN_IF_ERROR(model::check_access_type(request.access_type));
+  RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
 
   const model::Bytes requested = model::to_bytes(
       model::round_up_to_extents(request.size, group.extent_size, 1), group.extent_size);
@@ -140,10 +124,10 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
                                 .size = requested,
                                 .source = request.source,
                                 .access_type = request.access_type},
-                  .caller_tags = *std::move(tags),
+                  .caller_tags = std::move(tags),
                   .marks = request.marks};
   if (const model::LogicalVolume* const existing = group.find(request.name)) {
-    if (auto same = check_identical(*existing, spec); !same) return std::unexpected(same.error());
+    RETURN_IF_ERROR(check_identical(*existing, spec));
     return Plan{};
   }
 
@@ -164,8 +148,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
                 source->pool, device_class.name, device_class.thin_pool->name)
         .because(reason::kSourceInOtherPool)
         .with(key::kPool, source->pool);
-  if (auto whole = model::check_restored("source_volume", *source); !whole)
-    return std::unexpected(whole.error());
+  RETURN_IF_ERROR(model::check_restored("source_volume", *source));
   for (std::string& tag : model::content_tags(model::content_of(*source)))
     spec.marks.push_back(std::move(tag));
   if (request.size.value != 0 && request.size < source->size)
@@ -178,10 +161,8 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .with(key::kExisting, source->size.value);
   const model::Bytes size = std::max(requested, source->size);
   spec.ownership.size = size;
-  if (auto fits = check_space(group, device_class, nullptr, size); !fits)
-    return std::unexpected(fits.error());
-  if (auto fits = model::check_metadata_space(group, model::least_text(spec.caller_tags)); !fits)
-    return std::unexpected(fits.error());
+  RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
+  RETURN_IF_ERROR(model::check_metadata_space(group, model::least_text(spec.caller_tags)));
 
   Plan plan{
       .commands = {},
@@ -197,13 +178,10 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
 
 Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
                          const ResizeRequest& request) {
-  const auto found = find_class(catalog, group, request.device_class);
-  if (!found) return std::unexpected(found.error());
-  const model::DeviceClass& device_class = **found;
-  if (auto valid = model::check_lv_name("name", request.name); !valid)
-    return std::unexpected(valid.error());
-  if (auto usable = model::check_pool_usable(group, device_class); !usable)
-    return std::unexpected(usable.error());
+  ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, request.device_class));
+  const model::DeviceClass& device_class = *found;
+  RETURN_IF_ERROR(model::check_lv_name("name", request.name));
+  RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
   const model::LogicalVolume* const lv = group.find(request.name);
   if (lv == nullptr || !model::is_volume_of(*lv, device_class))
     return fail(Code::kNotFound, "logical volume {} is not found in device class {}", request.name,
@@ -217,8 +195,7 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
       model::round_up_to_extents(request.size, group.extent_size, layout.stripes);
   const model::Bytes growth =
       model::minus_floor_zero(model::to_bytes(extents, group.extent_size), lv->size);
-  if (auto fits = check_growth(group, device_class, layout, growth); !fits)
-    return std::unexpected(fits.error());
+  RETURN_IF_ERROR(check_growth(group, device_class, layout, growth));
 
   Plan plan{
       .commands = {resize_command(group.name, request.name, extents, needs_udev_sync(group, *lv))},
@@ -230,11 +207,10 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
 
 Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
                          const RemoveRequest& request) {
-  const auto found = find_volume(group, catalog, request.device_class, request.name);
-  if (!found) return std::unexpected(found.error());
-  const model::LogicalVolume* const lv = *found;
-  if (auto removable = check_not_needed(group, *lv); !removable)
-    return std::unexpected(removable.error());
+  ASSIGN_OR_RETURN(const auto found,
+                   find_volume(group, catalog, request.device_class, request.name));
+  const model::LogicalVolume* const lv = found;
+  RETURN_IF_ERROR(check_not_needed(group, *lv));
   return checked(
       plan_removal_of(group, *lv, catalog.find_device_class(request.device_class)->erase));
 }

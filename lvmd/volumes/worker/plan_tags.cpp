@@ -23,16 +23,13 @@ bool contains(std::span<const std::string> tags, std::string_view tag) {
 
 Status check_request(const TagsRequest& request) {
   for (const auto* const tags : {&request.add, &request.remove})
-    for (const std::string& tag : *tags)
-      if (auto valid = model::check_mark(tag); !valid) return valid;
+    for (const std::string& tag : *tags) RETURN_IF_ERROR(model::check_mark(tag));
   for (const std::string& tag : request.add)
     if (contains(request.remove, tag))
       return fail(Code::kInvalidArgument,
                   "tag \"{}\" is both in the tags to add and in the tags to remove", tag);
   for (const std::string& key : request.replace)
-    if (auto valid = model::check_mark(fmt::format("{}{}=value", model::kPrivateTagPrefix, key));
-        !valid)
-      return valid;
+    RETURN_IF_ERROR(model::check_mark(fmt::format("{}{}=value", model::kPrivateTagPrefix, key)));
   return {};
 }
 
@@ -57,12 +54,12 @@ Status check_single(const std::string& volume, std::span<const std::string> tags
 
 Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
                        const TagsRequest& request) {
-  const auto found = request.device_class.empty()
-                         ? find_volume(group, request.name)
-                         : find_volume(group, catalog, request.device_class, request.name);
-  if (!found) return std::unexpected(found.error());
-  const model::LogicalVolume& lv = **found;
-  if (auto valid = check_request(request); !valid) return std::unexpected(valid.error());
+  ASSIGN_OR_RETURN(const auto found,
+                   request.device_class.empty()
+                       ? find_volume(group, request.name)
+                       : find_volume(group, catalog, request.device_class, request.name));
+  const model::LogicalVolume& lv = *found;
+  RETURN_IF_ERROR(check_request(request));
   std::vector<std::string> removed;
   std::vector<std::string> after;
   for (const std::string& tag : lv.tags) {
@@ -73,16 +70,14 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
   std::vector<std::string> added;
   for (const std::string& tag : request.add) {
     if (contains(after, tag)) continue;
-    if (auto single = check_single(lv.name, after, tag); !single)
-      return std::unexpected(single.error());
+    RETURN_IF_ERROR(check_single(lv.name, after, tag));
     added.push_back(tag);
     after.push_back(tag);
   }
   if (added.empty() && removed.empty()) return Plan{};
-  if (auto complete = model::check_complete(group); !complete)
-    return std::unexpected(complete.error());
+  RETURN_IF_ERROR(model::check_complete(group));
   lvm::LvmCommand command = tags_command(group.name, lv.name, added, removed);
-  if (const auto line = command.line(); !line) return std::unexpected(line.error());
+  RETURN_IF_ERROR(command.line());
   Plan plan{.commands = {std::move(command)}};
   plan.intent.volume = lv.name;
   plan.only_if_blank = request.only_if_blank && !added.empty();

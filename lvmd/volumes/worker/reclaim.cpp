@@ -86,7 +86,7 @@ Result<ExtentSet> Reclaimer::allocate(const ExtentSet& wanted, model::Extents li
   const std::string name = model::new_erasure_name(*state.group, kind);
   const Status done = executor_.run(reserve_command(state.name, name, extent_count(taken), places));
   state = group_.read();
-  if (!done) return std::unexpected(done.error());
+  RETURN_IF_ERROR(done);
   if (!state.group) return std::unexpected(state.group.error());
   if (!intersection_of(taken, free_extents(*state.group)).empty())
     return fail(Code::kInternal, "lvcreate did not give {} the requested extents", name);
@@ -95,23 +95,21 @@ Result<ExtentSet> Reclaimer::allocate(const ExtentSet& wanted, model::Extents li
 
 Status Reclaimer::reclaim(model::Erase erase, model::VgState& state) {
   const auto file = record_of_removals(intents_, erase);
-  const auto recorded = read_extents(file);
-  if (!recorded) return std::unexpected(recorded.error());
-  if (!*recorded) return {};
+  ASSIGN_OR_RETURN(const auto recorded, read_extents(file));
+  if (!recorded) return {};
   const auto kind =
       erase == model::Erase::kZero ? model::ErasureKind::kZero : model::ErasureKind::kDiscard;
-  ExtentSet left = **recorded;
+  ExtentSet left = *recorded;
   for (;;) {
-    if (auto whole = model::check_complete(*state.group); !whole) return whole;
+    RETURN_IF_ERROR(model::check_complete(*state.group));
     const ExtentSet freed = intersection_of(left, free_extents(*state.group));
-    const auto taken = allocate(freed, extent_count(freed), kind, state);
-    if (!taken) return std::unexpected(taken.error());
-    if (taken->empty()) break;
-    left = difference_of(left, *taken);
+    ASSIGN_OR_RETURN(const auto taken, allocate(freed, extent_count(freed), kind, state));
+    if (taken.empty()) break;
+    left = difference_of(left, taken);
   }
   // Only an unfinished removal can free more. Extents of a PV that is not allocatable stay.
   if (intents_.empty()) left = intersection_of(left, free_extents(*state.group));
-  if (!left.empty()) return left == **recorded ? Status{} : write_extents(file, left);
+  if (!left.empty()) return left == *recorded ? Status{} : write_extents(file, left);
   std::error_code error;
   std::filesystem::remove(file, error);
   if (error) return fail_errno(error.value(), file.string());
@@ -131,10 +129,9 @@ Status Reclaimer::reclaim_removed(model::VgState& state) {
 
 Status Reclaimer::advance_free_space(model::VgState& state) {
   const auto file = intents_.erasures() / kFreeSpaceJob;
-  const auto covered = read_extents(file);
-  if (!covered) return std::unexpected(covered.error());
-  if (!*covered || has_thick_erasure(*state.group, model::ErasureKind::kFreeSpace)) return {};
-  const ExtentSet wanted = difference_of(free_extents(*state.group), **covered);
+  ASSIGN_OR_RETURN(const auto covered, read_extents(file));
+  if (!covered || has_thick_erasure(*state.group, model::ErasureKind::kFreeSpace)) return {};
+  const ExtentSet wanted = difference_of(free_extents(*state.group), *covered);
   if (wanted.empty()) {
     // Both can still free extents without zeroing them.
     if (has_thick_erasure(*state.group, model::ErasureKind::kDiscard) || !intents_.empty())
@@ -148,15 +145,14 @@ Status Reclaimer::advance_free_space(model::VgState& state) {
   }
   const std::uint64_t share =
       std::min(model::kGiB, state.group->free().value / 4) / state.group->extent_size.value;
-  const auto taken =
-      allocate(wanted, {std::max<std::uint64_t>(share, 1)}, model::ErasureKind::kFreeSpace, state);
-  if (!taken) return std::unexpected(taken.error());
-  if (taken->empty())
+  ASSIGN_OR_RETURN(const auto taken, allocate(wanted, {std::max<std::uint64_t>(share, 1)},
+                                              model::ErasureKind::kFreeSpace, state));
+  if (taken.empty())
     return fail(Code::kFailedPrecondition,
                 "the rest is on PVs that are not allocatable: run `pvchange -xy` or `vgreduce`");
   // An administrator may have cancelled the job during lvcreate.
   if (std::error_code error; !std::filesystem::exists(file, error)) return {};
-  return write_extents(file, union_of(**covered, *taken));
+  return write_extents(file, union_of(*covered, taken));
 }
 
 std::optional<model::Bytes> Reclaimer::free_space_left(const model::VolumeGroup& group) const {

@@ -38,12 +38,12 @@ constexpr std::chrono::seconds kLongestRetry{60};
 enum class Progress { kSettled, kContinue };
 
 Result<Progress> run(LvmExecutor& executor, const lvm::LvmCommand& command) {
-  if (auto done = executor.run(command); !done) return std::unexpected(done.error());
+  RETURN_IF_ERROR(executor.run(command));
   return Progress::kContinue;
 }
 
 Result<Progress> settled_if(const Status& status) {
-  if (!status) return std::unexpected(status.error());
+  RETURN_IF_ERROR(status);
   return Progress::kSettled;
 }
 
@@ -53,8 +53,7 @@ Result<Progress> load_size(const model::LogicalVolume& lv, LvmExecutor& executor
   if (!lv.is_active()) return Progress::kSettled;
   const bool is_smaller = device_size(*lv.device).value_or(lv.size) < lv.size;
   if (is_smaller || lv.device->suspended)
-    if (auto done = executor.run(refresh_command(executor.path(lv.name))); !done)
-      return std::unexpected(done.error());
+    RETURN_IF_ERROR(executor.run(refresh_command(executor.path(lv.name))));
   return settled_if(check_device_size(lv));
 }
 
@@ -86,8 +85,7 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
     if (removed) removed = run(executor, command);
   if (const model::VgState after = reader.read(); removed && after.group) {
     if (after.group->find(lv.name) == nullptr) remove_links(lv, executor);
-    if (auto kept = check_nothing_lost(group, *after.group, lv); !kept)
-      return std::unexpected(kept.error());
+    RETURN_IF_ERROR(check_nothing_lost(group, *after.group, lv));
   }
   return removed;
 }
@@ -137,8 +135,8 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
   }
   // LVM commits the attachment of a cache before the device gets its new table.
   if (lv.segment_type.contains("cache"))
-    if (auto done = run(executor, refresh_command(executor.path(lv.name))); !done) return done;
-  if (auto loaded = load_size(lv, executor); !loaded) return loaded;
+    RETURN_IF_ERROR(run(executor, refresh_command(executor.path(lv.name))));
+  RETURN_IF_ERROR(load_size(lv, executor));
   return settled_if(make_ready(lv, intent, executor));
 }
 
@@ -180,8 +178,7 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
     case Intent::Kind::kResize:
       return load_size(*lv, executor);
     case Intent::Kind::kRemove:
-      if (auto prepared = prepare_removal(intents, group, *lv, intent.erase); !prepared)
-        return std::unexpected(prepared.error());
+      RETURN_IF_ERROR(prepare_removal(intents, group, *lv, intent.erase));
       return remove(group, *lv, intent, reader, executor);
     case Intent::Kind::kUndo:
       return discard(group, *lv, intent, reader, executor);
@@ -225,9 +222,8 @@ bool resume_interrupted(GroupReader& reader, const std::string& volume_group,
 Status settle(const Intent& intent, const IntentLog& intents, const model::ClassCatalog& catalog,
               GroupReader& group, LvmExecutor& executor) {
   for (int count = 0; count < kMostSteps; ++count) {
-    const auto progress = step(intent, intents, catalog, group, executor);
-    if (!progress) return std::unexpected(progress.error());
-    if (*progress == Progress::kSettled) return {};
+    ASSIGN_OR_RETURN(const auto progress, step(intent, intents, catalog, group, executor));
+    if (progress == Progress::kSettled) return {};
   }
   return fail(Code::kInternal, "{} of {} is not finished after {} steps", to_string(intent.kind),
               executor.path(intent.volume), kMostSteps);

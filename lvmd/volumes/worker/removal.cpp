@@ -81,8 +81,7 @@ Status check_not_needed(const model::VolumeGroup& group, const model::LogicalVol
       snapshots.push_back(other.name);
     if (is_external_origin_of(lv, other)) thin_volumes.push_back(other.name);
   }
-  if (auto removable = refuse(lv, "origin of the snapshots", snapshots); !removable)
-    return removable;
+  RETURN_IF_ERROR(refuse(lv, "origin of the snapshots", snapshots));
   return refuse(lv, "external origin of the thin volumes", thin_volumes);
 }
 

@@ -40,11 +40,11 @@ ServiceLoop::ServiceLoop(VolumeGroupOwner::Setup setup, lvm::LvmRunner& lvm, Cha
 Status ServiceLoop::run() {
   internal::ChildEvent ready;
   ready.mutable_ready();
-  if (auto sent = channels_.control.send(ready); !sent) return sent;
+  RETURN_IF_ERROR(channels_.control.send(ready));
   owner_.resume();
   postpone_trim();
   // The first state is sent before any repair.
-  if (auto sent = report(); !sent) return sent;
+  RETURN_IF_ERROR(report());
 
   for (;;) {
     const auto next = next_event();
@@ -112,24 +112,21 @@ void ServiceLoop::trim() {
 
 Result<ServiceLoop::Next> ServiceLoop::work() {
   postpone_trim();
-  if (owner_.work())
-    if (auto sent = report(); !sent) return std::unexpected(sent.error());
+  if (owner_.work()) RETURN_IF_ERROR(report());
   return Next::kContinue;
 }
 
 Status ServiceLoop::report() {
-  if (auto sent = send_hidden(owner_.hidden()); !sent) return sent;
+  RETURN_IF_ERROR(send_hidden(owner_.hidden()));
   return send_state(owner_.group().read());
 }
 
 Result<ServiceLoop::Next> ServiceLoop::on_control() {
-  auto frame = channels_.control.receive<internal::ControlFrame>();
-  if (!frame) return std::unexpected(frame.error());
-  if (!*frame) return Next::kStop;
-  const internal::ControlFrame& message = (*frame)->message;
+  ASSIGN_OR_RETURN(auto frame, channels_.control.receive<internal::ControlFrame>());
+  if (!frame) return Next::kStop;
+  const internal::ControlFrame& message = frame->message;
   if (message.has_configuration()) {
-    if (auto taken = take_configuration(message.configuration()); !taken)
-      return std::unexpected(taken.error());
+    RETURN_IF_ERROR(take_configuration(message.configuration()));
     return Next::kContinue;
   }
   if (!message.has_ping())
@@ -137,34 +134,32 @@ Result<ServiceLoop::Next> ServiceLoop::on_control() {
                 static_cast<int>(message.frame_case()));
   internal::ChildEvent event;
   event.mutable_alive()->set_number(message.ping().number());
-  if (auto sent = channels_.control.send(event); !sent) return std::unexpected(sent.error());
+  RETURN_IF_ERROR(channels_.control.send(event));
   return Next::kContinue;
 }
 
 Result<ServiceLoop::Next> ServiceLoop::drain_control() {
   for (;;) {
-    const auto waiting = channels_.control.wait_readable(std::chrono::milliseconds{0});
-    if (!waiting) return std::unexpected(waiting.error());
-    if (!*waiting) return Next::kContinue;
+    ASSIGN_OR_RETURN(const auto waiting,
+                     channels_.control.wait_readable(std::chrono::milliseconds{0}));
+    if (!waiting) return Next::kContinue;
     auto next = on_control();
     if (!next || *next == Next::kStop) return next;
   }
 }
 
 Status ServiceLoop::take_configuration(const internal::Configuration& configuration) {
-  auto catalog = ipc::from_proto(configuration.catalog());
-  if (!catalog) return std::unexpected(catalog.error());
-  owner_.set_catalog(std::move(*catalog));
+  ASSIGN_OR_RETURN(auto catalog, ipc::from_proto(configuration.catalog()));
+  owner_.set_catalog(std::move(catalog));
   internal::ChildEvent event;
   event.mutable_configured()->set_generation(configuration.generation());
   return channels_.control.send(event);
 }
 
 Result<ServiceLoop::Next> ServiceLoop::on_server() {
-  auto frame = channels_.server.receive<internal::WorkerRequest>();
-  if (!frame) return std::unexpected(frame.error());
-  if (!*frame) return Next::kStop;
-  return handle((*frame)->message);
+  ASSIGN_OR_RETURN(auto frame, channels_.server.receive<internal::WorkerRequest>());
+  if (!frame) return Next::kStop;
+  return handle(frame->message);
 }
 
 Result<ServiceLoop::Next> ServiceLoop::handle(const internal::WorkerRequest& request) {
@@ -196,7 +191,7 @@ Result<ServiceLoop::Next> ServiceLoop::on_recover() {
   owner_.wake();
   if (owner_.group().access()) return Next::kContinue;
   if (!owner_.group().refresh_access()) return Next::kContinue;
-  if (auto sent = report(); !sent) return std::unexpected(sent.error());
+  RETURN_IF_ERROR(report());
   return Next::kContinue;
 }
 

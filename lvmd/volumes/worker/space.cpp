@@ -24,20 +24,19 @@ std::unexpected<Error> no_space(const model::DeviceClass& device_class, model::B
 
 Status check_space(const model::VolumeGroup& group, const model::DeviceClass& device_class,
                    const model::OptionClass* option_class, model::Bytes needed) {
-  const auto free = model::available(group, device_class, option_class);
-  if (!free) return std::unexpected(free.error());
-  if (auto fits = model::check_metadata_space(group, model::kLeastVolumeText); !fits) return fits;
+  ASSIGN_OR_RETURN(const auto free, model::available(group, device_class, option_class));
+  RETURN_IF_ERROR(model::check_metadata_space(group, model::kLeastVolumeText));
   if (device_class.is_thin())
-    if (auto low = model::check_pool_space(group, *device_class.thin_pool); !low) return low;
-  if (needed > *free) return no_space(device_class, *free, needed);
+    RETURN_IF_ERROR(model::check_pool_space(group, *device_class.thin_pool));
+  if (needed > free) return no_space(device_class, free, needed);
   return {};
 }
 
 Status check_growth(const model::VolumeGroup& group, const model::DeviceClass& device_class,
                     const model::Layout& layout, model::Bytes growth) {
   if (device_class.is_thin()) return check_space(group, device_class, nullptr, growth);
-  if (auto complete = model::check_complete(group); !complete) return complete;
-  if (auto fits = model::check_metadata_space(group, model::kLeastVolumeText); !fits) return fits;
+  RETURN_IF_ERROR(model::check_complete(group));
+  RETURN_IF_ERROR(model::check_metadata_space(group, model::kLeastVolumeText));
   const model::Bytes free =
       model::minus_floor_zero(model::possible_size(group, layout), device_class.spare);
   if (growth > free) return no_space(device_class, free, growth);

@@ -188,11 +188,10 @@ Status VolumeGroupOwner::carry_out(const Plan& plan, model::VgState& state) {
   std::optional<model::LogicalVolume> before;
   if (const model::LogicalVolume* const lv = state.group->find(intent.volume)) before = *lv;
   if (intent.kind == Intent::Kind::kRemove) {
-    if (auto unused = check_unused(state.group->id, *before); !unused) return unused;
-    if (auto ready = prepare_removal(intents_, *state.group, *before, intent.erase); !ready)
-      return ready;
+    RETURN_IF_ERROR(check_unused(state.group->id, *before));
+    RETURN_IF_ERROR(prepare_removal(intents_, *state.group, *before, intent.erase));
   }
-  if (auto begun = begin(intent); !begun) return begun;
+  RETURN_IF_ERROR(begin(intent));
   failpoint("worker.begun");
   Status done;
   if (intent.kind == Intent::Kind::kRemove) {
@@ -229,7 +228,7 @@ Status VolumeGroupOwner::confirm(const std::string& volume, model::VgState& stat
                       .seqno = state.group->seqno,
                       .lv_id = lv->id,
                       .ownership = {}};
-  if (auto begun = begin(intent); !begun) return begun;
+  RETURN_IF_ERROR(begin(intent));
   recover();
   state = group_.read();
   return check_recovered(volume);
@@ -238,7 +237,7 @@ Status VolumeGroupOwner::confirm(const std::string& volume, model::VgState& stat
 Status VolumeGroupOwner::commit(const Plan& plan, model::VgState& state) {
   if (plan.only_if_blank) {
     const auto probing = executor_.announce("blkid", plan.intent.volume, kProbeLimit);
-    if (auto blank = check_blank(*state.group->find(plan.intent.volume)); !blank) return blank;
+    RETURN_IF_ERROR(check_blank(*state.group->find(plan.intent.volume)));
   }
   failpoint("worker.marking");
   Status done;
@@ -278,34 +277,33 @@ Status VolumeGroupOwner::carry_out_removal(const Plan& plan, const model::Logica
   // Only the state shows whether the volume exists: a command may fail after its commit.
   if (const model::LogicalVolume* const left = state.group->find(lv.name)) {
     if (!done) return done;
-    if (auto removable = check_not_needed(*state.group, *left); !removable) return removable;
+    RETURN_IF_ERROR(check_not_needed(*state.group, *left));
     return fail(Code::kInternal, "{} still exists after lvremove", lv.path);
   }
   remove_links(lv, executor_);
-  if (auto kept = check_nothing_lost(before, *state.group, lv); !kept) return kept;
+  RETURN_IF_ERROR(check_nothing_lost(before, *state.group, lv));
   return done ? check_kernel(*state.group, lv) : done;
 }
 
 Status VolumeGroupOwner::remove_erased(const model::LogicalVolume& lv, model::VgState& state) {
   if (state.group->find(lv.name) == nullptr) return {};
-  if (auto recovered = check_recovered(lv.pool); !recovered) return recovered;
+  RETURN_IF_ERROR(check_recovered(lv.pool));
   return carry_out(plan_removal_of(*state.group, lv, model::Erase::kNone), state);
 }
 
 Status VolumeGroupOwner::finish(const Intent& intent,
                                 const std::optional<model::LogicalVolume>& before,
                                 const model::VgState& after) {
-  const auto lv = find(after, intent.volume);
-  if (!lv) return std::unexpected(lv.error());
-  if (*lv == nullptr)
+  ASSIGN_OR_RETURN(const auto lv, find(after, intent.volume));
+  if (lv == nullptr)
     return fail(Code::kInternal, "{} does not exist after LVM's {}", executor_.path(intent.volume),
                 to_string(intent.kind));
-  if (auto agrees = check_kernel(*after.group, before.value_or(**lv)); !agrees) return agrees;
+  RETURN_IF_ERROR(check_kernel(*after.group, before.value_or(*lv)));
   if (!intent.hides_volume()) return {};
-  if ((*lv)->size < intent.ownership.size)
-    return fail(Code::kInternal, "LVM created {} with {} instead of {} bytes", (*lv)->path,
-                (*lv)->size.value, intent.ownership.size.value);
-  return make_ready(**lv, intent, executor_);
+  if (lv->size < intent.ownership.size)
+    return fail(Code::kInternal, "LVM created {} with {} instead of {} bytes", lv->path,
+                lv->size.value, intent.ownership.size.value);
+  return make_ready(*lv, intent, executor_);
 }
 
 Error VolumeGroupOwner::explain(const model::VolumeGroup& group, const Plan& plan, Error error) {

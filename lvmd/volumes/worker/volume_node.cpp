@@ -94,8 +94,7 @@ VolumeLinks links_of(std::string_view volume_group, std::string_view volume,
 }
 
 Status make_links(const VolumeLinks& links, const model::DeviceState& device) {
-  for (const std::filesystem::path& path : links)
-    if (auto made = make_link(path, device); !made) return made;
+  for (const std::filesystem::path& path : links) RETURN_IF_ERROR(make_link(path, device));
   return {};
 }
 
