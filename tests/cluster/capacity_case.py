@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.e2e.csi_controller import NAMESPACE
+from tools.testbed.cluster.cluster_node import ClusterNode
+from tools.testbed.cluster.csi_controller import NAMESPACE
+from tools.testbed.cluster.installation import DRIVER, THICK
 
 from .claim_case import MIB, ClaimCase, bytes_of
-from .cluster_node import ClusterNode
-from .installation import DRIVER, THICK
 
 _EXTENT = 4 * MIB
 _TOPOLOGY = f"topology.{DRIVER}/node"

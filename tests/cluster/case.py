@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.e2e.csi_controller import MANIFESTS
-from tests.e2e.stages import StageCase
+from tests.e2e.stage_case import StageCase
+from tools.testbed.cluster import objects, stage
+from tools.testbed.cluster.csi_controller import MANIFESTS
 
-from . import objects, stage
 from .mounts import Device, Mount, mounts_of
 
 GIB = 1 << 30

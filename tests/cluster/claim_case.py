@@ -6,10 +6,11 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from . import objects, stage
+from tools.testbed.cluster import objects, stage
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import AT_ONCE
+
 from .case import Case
-from .claim import Claim
-from .installation import AT_ONCE
 
 SIZE = "256Mi"
 MIB = 1 << 20

@@ -18,11 +18,12 @@ from typing import Any
 
 import pytest
 
-from tools.dev import paths
-from tools.go.build import build
 from tools.image import oci
+from tools.testbed import paths
+from tools.testbed.cluster import stage
+from tools.testbed.go.build import build
 
-from . import junit, stage
+from . import junit
 from .junit import Spec
 
 _PROCESSES = 4

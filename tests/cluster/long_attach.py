@@ -7,14 +7,14 @@ import json
 import time
 from typing import Any
 
-from tests.e2e.csi_controller import ATTACH_MANIFESTS
-from tests.e2e.kube import NODE
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.csi_controller import ATTACH_MANIFESTS
+from tools.testbed.cluster.installation import DRIVER, THICK
+from tools.testbed.cluster.objects import PATH
+from tools.testbed.kube import NODE
 
-from . import objects
-from .claim import Claim
 from .claim_case import ClaimCase
-from .installation import DRIVER, THICK
-from .objects import PATH
 
 _ATTACHMENTS = "/apis/storage.k8s.io/v1/volumeattachments"
 _NOTHING_SECONDS = 10.0

@@ -12,9 +12,10 @@ from typing import ClassVar
 
 import pytest
 
-from tests.e2e.kube import NODE
+from tools.testbed.cluster import stage
+from tools.testbed.kube import NODE
 
-from . import external_storage, stage
+from . import external_storage
 from .junit import Spec
 
 _SECONDS = 55 * 60.0

@@ -5,12 +5,13 @@ from __future__ import annotations
 
 from tests.e2e.online_snapshots import CLASS as STORED
 from tests.system.tenant_node import BOOT_DISK, IMAGES, host_state, make_images
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import THIN
+from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.stages import kept
 
-from . import objects
-from .claim import Claim
 from .claim_case import MIB, ClaimCase
-from .installation import THIN
-from .stage import VOLUME_GROUP, kept
 from .two_nodes_stage import OneNodeStage
 
 _NAMES = ("lvm_same_name", "ext4_boot", "ext4_panic")

@@ -3,12 +3,13 @@
 
 from __future__ import annotations
 
-from . import objects
-from .claim import Claim
-from .installation import AT_ONCE, THIN
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import AT_ONCE, THIN
+from tools.testbed.cluster.objects import DEVICE, PATH, WRITER
+from tools.testbed.cluster.stage import VOLUME_GROUP
+
 from .kill_case import KillCase
-from .objects import DEVICE, PATH, WRITER
-from .stage import VOLUME_GROUP
 
 _CHANGE = ("worker.begun", "worker.ran", "worker.finished", "worker.replied", "server.replied")
 _MOUNT = ("mounter.begun", "mounter.folder", "mounter.mounted")

@@ -7,13 +7,13 @@ from typing import Any
 
 from tests.e2e import kubernetes_document
 from tests.e2e.online_snapshots import CLASS as STORED
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.cluster_node import ClusterNode
+from tools.testbed.cluster.installation import THICK, THIN
+from tools.testbed.cluster.objects import PATH
 
-from . import objects
-from .claim import Claim
 from .claim_case import SIZE
-from .cluster_node import ClusterNode
-from .installation import THICK, THIN
-from .objects import PATH
 from .two_nodes_case import CHECK, WRITE, TwoNodesCase
 
 _OTHER_NODE = "didn't match PersistentVolume's node affinity"

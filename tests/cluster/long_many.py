@@ -6,12 +6,14 @@ import json
 import time
 from typing import Any
 
-from . import objects
-from .claim import Claim
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import THIN
+from tools.testbed.cluster.objects import PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.stages import say
+
 from .claim_case import ClaimCase
-from .installation import THIN
-from .objects import PATH
-from .stage import VOLUME_GROUP, say
 
 _PODS = 50
 _SIZE = "64Mi"

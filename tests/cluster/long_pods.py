@@ -7,18 +7,17 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.e2e import csi_controller, daemon_pod
-from tests.e2e.kube import NODE
 from tests.e2e.kubernetes_document import sections
 from tests.e2e.unprivileged import assert_unprivileged
 from tools.image import PROGRAMS
+from tools.testbed.cluster import csi_controller, daemon_pod, objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import AT_ONCE, DRIVER
+from tools.testbed.cluster.objects import PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP, lvmd_yaml
+from tools.testbed.kube import NODE
 
-from . import objects
-from .claim import Claim
-from .installation import AT_ONCE, DRIVER
-from .objects import PATH
 from .pod_case import TAKE_OVER_SECONDS, THICK, THIN, PodCase
-from .stage import VOLUME_GROUP, lvmd_yaml
 
 _FORMER = "topolvm.cybozu.com"
 _FORMER_OVERLAY = "packaging/kubernetes/csi-cybozu"

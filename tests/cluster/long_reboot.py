@@ -5,11 +5,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from . import objects
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.installation import THIN
+from tools.testbed.cluster.objects import DEVICE, PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP
+
 from .claim_case import ClaimCase
-from .installation import THIN
-from .objects import DEVICE, PATH
-from .stage import VOLUME_GROUP
 
 
 class Reboot(ClaimCase):

@@ -11,17 +11,19 @@ import unittest
 from collections.abc import Iterable
 from pathlib import Path
 
-from tests.e2e.kube import NODE, ControlPlane
-from tests.system.node import Node
-from tools.dev import paths
-from tools.vm import Machine
+from tools.testbed import paths
+from tools.testbed.cluster import topolvm
+from tools.testbed.cluster.stage import MAKE_GROUP, lvmd_yaml
+from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.topolvm import TopolvmNode
+from tools.testbed.kube import NODE, ControlPlane
+from tools.testbed.node import Node
+from tools.testbed.vm import Machine
 
-from . import sanity, topolvm
+from . import sanity
 from .junit import Spec
 from .sanity import BLOCK, THICK, THIN, Driver, Volumes
 from .sanity_node import create_node, node_and_api
-from .stage import MAKE_GROUP, lvmd_yaml, say
-from .topolvm import TopolvmNode
 
 # Without the keys that only lvmd knows.
 _LVMD_YAML = lvmd_yaml()[lvmd_yaml().index("device-classes:"):]

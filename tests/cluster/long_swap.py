@@ -6,17 +6,18 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from tests.e2e.kube import NODE
 from tests.e2e.kubernetes_document import run_block, sections
+from tools.testbed.cluster import objects, swap_stage
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import AT_ONCE, THICK, THIN_XFS
+from tools.testbed.cluster.objects import BLOCK_WRITER, DEVICE, PATH, WRITER
+from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.topolvm import NODE_FINALIZER
+from tools.testbed.kube import NODE
 
-from . import objects, swap_stage
-from .claim import Claim
 from .claim_case import MIB, ClaimCase
-from .installation import AT_ONCE, THICK, THIN_XFS
 from .mounts import Device, Mount
-from .objects import BLOCK_WRITER, DEVICE, PATH, WRITER
-from .stage import VOLUME_GROUP, say
-from .topolvm import NODE_FINALIZER
 
 _SIZE, _LARGER = "320Mi", "512Mi"
 _LEAVE, _FINALIZER = 5, 7

@@ -8,14 +8,14 @@ import os
 import signal
 from typing import Any
 
-from tests.e2e.online_snapshots import CLASS as STORED
 from tests.e2e.online_snapshots import COMPONENT
+from tests.e2e.online_snapshots import CLASS as STORED
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import THICK, THIN
+from tools.testbed.cluster.objects import PATH
 
-from . import objects
-from .claim import Claim
 from .claim_case import MIB, SIZE
-from .installation import THICK, THIN
-from .objects import PATH
 from .two_nodes_case import CHECK, WRITE, TwoNodesCase
 
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.e2e import csi_controller
+from tools.testbed.cluster import csi_controller, objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.objects import WRITER
+from tools.testbed.cluster.stage import VOLUME_GROUP
 
-from . import objects, pod_stage
-from .claim import Claim
+from . import pod_stage
 from .kill_case import KillCase
-from .objects import WRITER
-from .stage import VOLUME_GROUP
 
 # Classes of packaging/kubernetes/csi/examples.
 THICK, THIN = "lvmd-thick", "lvmd-thin"

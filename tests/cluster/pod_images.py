@@ -5,13 +5,12 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from tests.e2e.kube import ControlPlane
-from tools.dev import paths
-from tools.go.build import build
 from tools.image import PROGRAMS, build_image, debian, oci
 from tools.image.tree import File, Tree
-
-from . import stage
+from tools.testbed import paths
+from tools.testbed.cluster import stage
+from tools.testbed.go.build import build
+from tools.testbed.kube import ControlPlane
 
 
 def names_in(plane: ControlPlane, folder: Path) -> set[str]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 
-from tests.e2e.kube import ControlPlane
-from tests.e2e.kube.certificates import API_SERVICE
-from tests.system.node import Node
+from tools.testbed.kube import ControlPlane
+from tools.testbed.kube.certificates import API_SERVICE
+from tools.testbed.node import Node
 
 _SUBNET = "10.244.0.0/24"
 _NETWORK = {"cniVersion": "0.4.0", "name": "pods", "plugins": [{

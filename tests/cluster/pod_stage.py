@@ -11,18 +11,19 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from tests.e2e import csi_controller, daemon_pod
-from tests.e2e.kube import NODE, KubeError
-from tests.e2e.kube.server_process import ServerProcess
 from tests.e2e.kubernetes_document import run_block, sections
-from tests.system.node import Node
-from tools.dev import paths
-from tools.go.build import build
+from tools.testbed import paths
+from tools.testbed.cluster import csi_controller, daemon_pod, installation
+from tools.testbed.cluster.cluster_node import ClusterNode
+from tools.testbed.cluster.stage import GROUP, Stage, lvmd_yaml
+from tools.testbed.cluster.stages import kept, say
+from tools.testbed.cluster.states import States
+from tools.testbed.go.build import build
+from tools.testbed.kube import NODE, KubeError
+from tools.testbed.kube.server_process import ServerProcess
+from tools.testbed.node import Node
 
-from . import installation, pod_images, pod_network
-from .cluster_node import ClusterNode
-from .stage import GROUP, Stage, kept, lvmd_yaml, say
-from .states import States
+from . import pod_images, pod_network
 
 _FOLDERS = ("packaging/kubernetes", "packaging/kubernetes/csi", "packaging/kubernetes/csi-attach")
 _IMPORT_SECONDS = 900.0

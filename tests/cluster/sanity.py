@@ -6,8 +6,8 @@ import shlex
 import time
 from dataclasses import dataclass
 
-from tests.system.node import Node
-from tools.dev import paths
+from tools.testbed import paths
+from tools.testbed.node import Node
 
 from . import junit
 

@@ -9,20 +9,21 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.e2e import csi_controller
-from tests.e2e.daemon_pod import PACKAGING
-from tests.e2e.kube import NODE, ControlPlane
-from tests.e2e.reconciler_unit import ReconcilerUnit
-from tests.e2e.stages import save_journal
-from tests.system.node import Node
-from tools.dev import paths
-from tools.dev.process import end_normally_on_sigterm
-from tools.go.build import build
-from tools.vm import Machine, ensure_snapshot
+from tools.testbed import paths
+from tools.testbed.cluster import csi_controller
+from tools.testbed.cluster.daemon_pod import PACKAGING
+from tools.testbed.cluster.installation import DRIVER, reconciler_token
+from tools.testbed.cluster.reconciler_unit import ReconcilerUnit
+from tools.testbed.cluster.stage import GROUP, lvmd_yaml
+from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.stages import save_journal
+from tools.testbed.go.build import build
+from tools.testbed.kube import NODE, ControlPlane
+from tools.testbed.node import Node
+from tools.testbed.process import end_normally_on_sigterm
+from tools.testbed.vm import Machine, ensure_snapshot
 
-from .installation import DRIVER, reconciler_token
 from .sanity import FOLDER, PROGRAM, Driver
-from .stage import GROUP, lvmd_yaml, say
 
 NODE_SOCKET = f"/var/lib/kubelet/plugins/{DRIVER}/csi.sock"
 _CONTROLLER_SOCKET = f"{FOLDER}/csi.sock"

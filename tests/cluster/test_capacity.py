@@ -3,12 +3,13 @@ rules of docs/csi.md and docs/reconciler.md (R-)."""
 
 from __future__ import annotations
 
-from . import objects
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import AT_ONCE, THICK, THIN, THIN_XFS
+from tools.testbed.cluster.objects import PATH
+
 from .capacity_case import CapacityCase
-from .claim import Claim
 from .claim_case import MIB
-from .installation import AT_ONCE, THICK, THIN, THIN_XFS
-from .objects import PATH
 
 _WANTED = "1Gi"
 _LEFT = 512 * MIB

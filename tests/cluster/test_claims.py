@@ -3,14 +3,14 @@ docs/protocol.md (P-) and docs/reconciler.md (R-), and goals of docs/goals.md (E
 
 from __future__ import annotations
 
-from tests.e2e.kube import NODE
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import DRIVER, THICK, THIN
+from tools.testbed.cluster.objects import DEVICE, PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.kube import NODE
 
-from . import objects
-from .claim import Claim
 from .claim_case import MIB, SIZE, ClaimCase
-from .installation import DRIVER, THICK, THIN
-from .objects import DEVICE, PATH
-from .stage import VOLUME_GROUP
 
 _EVENTS = ("VolumeRequested", "VolumeCreated", "VolumeStaged", "VolumePublished",
            "VolumeUnpublished", "VolumeUnstaged", "VolumeRemovalAccepted", "VolumeRemoved")

@@ -7,14 +7,14 @@ from typing import Any
 
 import pytest
 
-from tests.e2e.kube import NODE
-from tests.e2e.logical_volume import LogicalVolume
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.installation import THICK
+from tools.testbed.cluster.logical_volume import LogicalVolume
+from tools.testbed.cluster.objects import PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.kube import NODE
 
-from . import objects
 from .claim_case import ClaimCase
-from .installation import THICK
-from .objects import PATH
-from .stage import VOLUME_GROUP
 
 
 class Failures(ClaimCase):

@@ -7,10 +7,11 @@ import json
 
 import pytest
 
-from .claim import Claim
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import THICK, THIN
+from tools.testbed.cluster.objects import PATH, WRITER
+
 from .claim_case import MIB, ClaimCase
-from .installation import THICK, THIN
-from .objects import PATH, WRITER
 
 _LARGER = "512Mi"
 _TOO_LARGE = "100Gi"

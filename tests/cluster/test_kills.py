@@ -6,11 +6,12 @@ from __future__ import annotations
 
 import pytest
 
-from . import objects
-from .installation import THIN
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.installation import THIN
+from tools.testbed.cluster.objects import PATH, WRITER
+from tools.testbed.cluster.stage import VOLUME_GROUP
+
 from .kill_case import KillCase
-from .objects import PATH, WRITER
-from .stage import VOLUME_GROUP
 
 _LARGER = "512Mi"
 _VOLUMES = f"lvs --noheadings --options=lv_name {VOLUME_GROUP}"

@@ -7,9 +7,10 @@ import hashlib
 
 import pytest
 
+from tools.testbed.cluster.installation import DRIVER
+from tools.testbed.cluster.objects import DEVICE, PATH, WRITER
+
 from .case import Case
-from .installation import DRIVER
-from .objects import DEVICE, PATH, WRITER
 
 _KUBELET = "/var/lib/kubelet"
 _DEVICES = f"{_KUBELET}/plugins/kubernetes.io/csi/volumeDevices"

@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import pytest
 
+from tools.testbed.cluster.installation import AT_ONCE, THICK
+from tools.testbed.cluster.objects import WRITER
+
 from .claim_case import ClaimCase
-from .installation import AT_ONCE, THICK
-from .objects import WRITER
 
 
 class Restarts(ClaimCase):

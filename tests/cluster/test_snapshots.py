@@ -4,11 +4,12 @@ ids in brackets are rules of docs/csi.md and docs/protocol.md (P-)."""
 from __future__ import annotations
 
 import json
-from . import objects
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.installation import THIN_XFS
+from tools.testbed.cluster.objects import PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP
+
 from .claim_case import ClaimCase
-from .installation import THIN_XFS
-from .objects import PATH
-from .stage import VOLUME_GROUP
 
 # The smallest size for which mkfs.xfs makes a file system is 300 MiB.
 _SIZE = "320Mi"

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from . import objects, two_nodes_stage
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.cluster_node import ClusterNode
+from tools.testbed.cluster.installation import DRIVER
+from tools.testbed.cluster.objects import PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP
+
+from . import two_nodes_stage
 from .capacity_case import CapacityCase
-from .claim import Claim
-from .cluster_node import ClusterNode
-from .installation import DRIVER
-from .objects import PATH
-from .stage import VOLUME_GROUP
 
 _FILES = 4
 WRITE = f"""

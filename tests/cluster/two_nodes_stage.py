@@ -5,16 +5,16 @@ from __future__ import annotations
 
 import functools
 
-from tests.e2e.kube import NODE, SECOND_NODE
-from tests.e2e.kube.certificates import GUEST_VIEW_OF_HOST
-from tests.e2e.kube.server_process import ServerProcess
-from tests.e2e.kube.servers import free_ports
 from tests.e2e.online_snapshots import SECRET, OnlineSnapshots
-from tools.dev import paths
-from tools.go.build import build
-
-from .cluster_node import ClusterNode
-from .stage import Stage, kept, say
+from tools.testbed import paths
+from tools.testbed.cluster.cluster_node import ClusterNode
+from tools.testbed.cluster.stage import Stage
+from tools.testbed.cluster.stages import kept, say
+from tools.testbed.go.build import build
+from tools.testbed.kube import NODE, SECOND_NODE
+from tools.testbed.kube.certificates import GUEST_VIEW_OF_HOST
+from tools.testbed.kube.server_process import ServerProcess
+from tools.testbed.kube.servers import free_ports
 
 
 class TwoNodesStage(Stage):

@@ -6,8 +6,9 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import Any
+
+from tools.testbed.node import Answer
 
 from .intended import Difference
 
@@ -18,20 +19,6 @@ _KEYS_OF_LISTS = ("name", "device_class")
 
 Volumes = dict[str, dict[str, str]]
 """LVM's state: `vg/lv` → the properties of the volume; `vg` → the free bytes of the group."""
-
-
-@dataclass(frozen=True)
-class Answer:
-    code: str
-    message: str
-    response: dict[str, Any]
-
-    @property
-    def ok(self) -> bool:
-        return self.code == "OK"
-
-    def __str__(self) -> str:
-        return self.code if self.ok else f"{self.code}: {self.message}"
 
 
 def answer_differences(call: str, topolvm: Answer, lvmd: Answer) -> list[Difference]:

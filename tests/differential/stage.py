@@ -6,9 +6,10 @@ import json
 import shlex
 from dataclasses import dataclass
 
-from tools.vm import Machine
+from tools.testbed.node import Answer
+from tools.testbed.vm import Machine
 
-from .compare import Answer, Volumes, volumes_of
+from .compare import Volumes, volumes_of
 from .steps import SIDES, Step, for_side, short_names
 
 # With emulation, while another VM runs.

@@ -6,8 +6,10 @@ from __future__ import annotations
 import json
 import unittest
 
+from tools.testbed.node import Answer
+
 from . import intended
-from .compare import Answer, answer_differences, state_differences, volumes_of
+from .compare import answer_differences, state_differences, volumes_of
 from .steps import for_side, short_names
 
 ENTRY = """

@@ -12,9 +12,9 @@ import random
 import unittest
 from pathlib import Path
 
-from tools.go import build as go_tools
-from tools.dev import paths
-from tools.vm import Machine, ensure_snapshot
+from tools.testbed import paths
+from tools.testbed.go import build as go_tools
+from tools.testbed.vm import Machine, ensure_snapshot
 
 from . import intended
 from .play import Judgement, play, probe

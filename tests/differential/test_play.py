@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import unittest
 
+from tools.testbed.node import Answer
+
 from . import intended
-from .compare import Answer, Volumes
+from .compare import Volumes
 from .play import Judgement, aligning, judge
 from .random_steps import steps
 from .stage import Outcome

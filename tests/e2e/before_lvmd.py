@@ -7,9 +7,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tests.e2e.kube import ControlPlane
-
-from .logical_volume import GROUP, LEGACY_GROUP
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
+from tools.testbed.kube import ControlPlane
 
 _NAMESPACE = "topolvm-system"
 DEFINITIONS = Path(__file__).with_name("topolvm_crds.yaml")

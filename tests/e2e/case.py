@@ -6,9 +6,10 @@ import json
 from collections.abc import Callable
 from typing import Any
 
+from tools.testbed.cluster.logical_volume import GROUP, LogicalVolume
+
 from . import stage
-from .logical_volume import GROUP, LogicalVolume
-from .stages import LIMIT_SECONDS, StageCase
+from .stage_case import LIMIT_SECONDS, StageCase
 
 MIB = 1 << 20
 

@@ -8,10 +8,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from tests.e2e.kube import ControlPlane
+from tools.testbed.cluster.logical_volume import GROUP
+from tools.testbed.kube import ControlPlane
 
 from .case import condition, status
-from .logical_volume import GROUP
 from .stage import NODE
 
 _RESOURCE = f"logicalvolumes.{GROUP}"

@@ -11,13 +11,13 @@ import time
 import unittest
 from typing import Any
 
-from tools.dev import paths
-from tests.e2e.kube import ControlPlane, KubeError
+from tools.testbed import paths
+from tools.testbed.cluster.daemon_pod import PACKAGING, DaemonPod
+from tools.testbed.cluster.logical_volume import GROUP, LogicalVolume
+from tools.testbed.cluster.stages import say
+from tools.testbed.kube import ControlPlane, KubeError
 
 from . import before_lvmd
-from .daemon_pod import PACKAGING, DaemonPod
-from .logical_volume import GROUP, LogicalVolume
-from .stages import say
 
 _IN_FORCE_SECONDS = 60.0
 

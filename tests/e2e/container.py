@@ -7,11 +7,10 @@ import shlex
 from pathlib import Path
 from typing import Any
 
-from tests.e2e.kube import ControlPlane
-from tests.e2e.kube.certificates import GUEST_VIEW_OF_HOST
-from tools.vm import Machine
-
-from .daemon_pod import DaemonPod
+from tools.testbed.cluster.daemon_pod import DaemonPod
+from tools.testbed.kube import ControlPlane
+from tools.testbed.kube.certificates import GUEST_VIEW_OF_HOST
+from tools.testbed.vm import Machine
 
 _CREDENTIALS = "/run/e2e-container"
 _MOUNTED = "/var/run/secrets/kubernetes.io/serviceaccount"

@@ -11,13 +11,13 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
-from tests.e2e.kube.fault_proxy import FaultProxy
-from tests.e2e.kube.faults import Faults, Kind
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
+from tools.testbed.kube.fault_proxy import FaultProxy
+from tools.testbed.kube.faults import Faults, Kind
 
 from . import node_capacity
 from .case import MIB, Case
 from .churn import Churn
-from .logical_volume import GROUP, LEGACY_GROUP
 from .stage import NODE, VOLUME_GROUP
 
 _SEED = "LVMD_CHURN_SEED"

@@ -7,8 +7,8 @@ import re
 import subprocess
 from pathlib import Path
 
-from tests.e2e.kube import ControlPlane
-from tools.dev import paths
+from tools.testbed import paths
+from tools.testbed.kube import ControlPlane
 
 _DOCUMENT = paths.ROOT / "docs/kubernetes.md"
 _LIMIT_SECONDS = 120

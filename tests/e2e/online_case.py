@@ -5,8 +5,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from tools.testbed.cluster.logical_volume import LogicalVolume
+
 from .case import Case, status
-from .logical_volume import LogicalVolume
 from .online_snapshots import OnlineSnapshots
 from .stage import VOLUME_GROUP
 

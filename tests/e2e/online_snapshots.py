@@ -7,9 +7,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tests.e2e.kube import ControlPlane
-
-from .daemon_pod import PACKAGING
+from tools.testbed.cluster.daemon_pod import PACKAGING
+from tools.testbed.kube import ControlPlane
 
 COMPONENT = PACKAGING / "online-snapshots"
 NAMESPACE = "lvmd-snapshots"

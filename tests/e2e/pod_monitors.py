@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from .kube import ControlPlane
+from tools.testbed.kube import ControlPlane
 
 _KIND = "podmonitors.monitoring.coreos.com"
 # With any fields.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tools.vm import Machine
+from tools.testbed.vm import Machine
 
 from .stage import VOLUME_GROUP
 

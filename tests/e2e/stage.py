@@ -8,15 +8,15 @@ import shutil
 from contextlib import ExitStack
 from typing import Any
 
-from tools.dev import paths
-from tests.e2e.kube import ControlPlane
-from tools.vm import Machine, ensure_snapshot
+from tools.testbed import paths
+from tools.testbed.cluster.daemon_pod import PACKAGING, DaemonPod
+from tools.testbed.cluster.logical_volume import GROUP
+from tools.testbed.cluster.reconciler_unit import ReconcilerUnit
+from tools.testbed.cluster.stages import kept, save_journal, say
+from tools.testbed.kube import ControlPlane
+from tools.testbed.vm import Machine, ensure_snapshot
 
 from . import before_lvmd
-from .daemon_pod import PACKAGING, DaemonPod
-from .logical_volume import GROUP
-from .reconciler_unit import ReconcilerUnit
-from .stages import kept, save_journal, say
 
 NODE = "vm"
 VOLUME_GROUP = "vg_e2e"

@@ -5,10 +5,11 @@ import time
 
 import pytest
 
+from tools.testbed.cluster.daemon_pod import ACCOUNT, PACKAGING, DaemonPod
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
+
 from . import before_lvmd
 from .case import MIB, Case
-from .daemon_pod import ACCOUNT, PACKAGING, DaemonPod
-from .logical_volume import GROUP, LEGACY_GROUP
 from .stage import VOLUME_GROUP
 
 _CRD = f"logicalvolumes.{LEGACY_GROUP}"

@@ -1,8 +1,9 @@
 """For a request that cannot be fulfilled, the status has a code and a name, and nothing is
 changed."""
 
+from tools.testbed.cluster.logical_volume import LogicalVolume
+
 from .case import MIB, Case
-from .logical_volume import LogicalVolume
 from .stage import VOLUME_GROUP
 
 INVALID_ARGUMENT, NOT_FOUND, RESOURCE_EXHAUSTED = 3, 5, 8

@@ -10,13 +10,13 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.e2e.kube.certificates import make_certificates
-from tests.e2e.kube.fault_proxy import FaultProxy
-from tests.e2e.kube.faults import Faults
-from tests.e2e.kube.tcp_relay import TcpRelay
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
+from tools.testbed.kube.certificates import make_certificates
+from tools.testbed.kube.fault_proxy import FaultProxy
+from tools.testbed.kube.faults import Faults
+from tools.testbed.kube.tcp_relay import TcpRelay
 
 from .case import MIB, Case
-from .logical_volume import GROUP, LEGACY_GROUP
 
 # A silent watch, then the first write on a silent connection, and some time for the work.
 _SILENCE_SECONDS = 90 + 30 + 10

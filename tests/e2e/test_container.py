@@ -6,13 +6,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from tools.dev import paths
 from tools.image import build_image
-from tools.vm import CommandFailed
+from tools.testbed import paths
+from tools.testbed.cluster.daemon_pod import DaemonPod
+from tools.testbed.vm import CommandFailed
 
 from .case import MIB, Case, status
 from .container import Container
-from .daemon_pod import DaemonPod
 from .unprivileged import assert_unprivileged
 
 NODE = "vm-container"

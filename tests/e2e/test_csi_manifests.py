@@ -8,13 +8,16 @@ import re
 from pathlib import Path
 from typing import Any
 
-from tests.e2e.kube import ControlPlane
-from tools.dev import paths
+from tools.testbed import paths
+from tools.testbed.cluster import csi_controller
+from tools.testbed.cluster.csi_controller import (
+    ATTACH_MANIFESTS, LEGACY_MANIFESTS, MANIFESTS, NAMESPACE,
+)
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
+from tools.testbed.kube import ControlPlane
 
-from . import csi_controller, pod_monitors
+from . import pod_monitors
 from .cluster import ClusterCase
-from .csi_controller import ATTACH_MANIFESTS, LEGACY_MANIFESTS, MANIFESTS, NAMESPACE
-from .logical_volume import GROUP, LEGACY_GROUP
 
 SIDECARS = {"csi-provisioner": "external-provisioner", "csi-resizer": "external-resizer",
             "csi-snapshotter": "external-snapshotter"}
@@ -118,7 +121,7 @@ class CsiManifests(ClusterCase):
 
     def test_the_sidecars_are_the_versions_of_the_tests(self) -> None:
         """[C-POD-2]"""
-        modules = (paths.ROOT / "tools/go/kubernetes/go.mod").read_text()
+        modules = (paths.ROOT / "tools/testbed/go/kubernetes/go.mod").read_text()
         for name, module in self.sidecars.items():
             found = re.search(rf"kubernetes-csi/{module}/v\d+ (v[\d.]+)\n", modules)
             assert found is not None, module

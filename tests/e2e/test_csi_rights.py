@@ -12,14 +12,16 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from tests.e2e.kube import Answer
-from tests.e2e.kube.servers import free_ports
-from tools.dev import paths
+from tools.testbed import paths
+from tools.testbed.cluster import csi_controller
+from tools.testbed.cluster.csi_controller import (
+    ACCOUNT, ATTACH_MANIFESTS, MANIFESTS, NAMESPACE, POLICY, USER,
+)
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP, LogicalVolume
+from tools.testbed.kube import Answer
+from tools.testbed.kube.servers import free_ports
 
-from . import csi_controller
 from .cluster import ClusterCase
-from .csi_controller import ACCOUNT, ATTACH_MANIFESTS, MANIFESTS, NAMESPACE, POLICY, USER
-from .logical_volume import GROUP, LEGACY_GROUP, LogicalVolume
 
 VOLUMES = f"/apis/{GROUP}/v1/logicalvolumes"
 ATTACHMENTS = "/apis/storage.k8s.io/v1/volumeattachments"

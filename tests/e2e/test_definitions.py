@@ -6,10 +6,11 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from tools.testbed.cluster.daemon_pod import PACKAGING
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP, LogicalVolume
+
 from . import before_lvmd
 from .cluster import ClusterCase
-from .daemon_pod import PACKAGING
-from .logical_volume import GROUP, LEGACY_GROUP, LogicalVolume
 
 GROUPS = (GROUP, LEGACY_GROUP)
 SPEC = {"name": "pvc-1", "nodeName": "vm", "size": "1Gi"}

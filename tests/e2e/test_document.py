@@ -7,13 +7,14 @@ import json
 import subprocess
 from typing import Any
 
-from tools.dev import paths
+from tools.testbed import paths
+from tools.testbed.cluster import csi_controller
+from tools.testbed.cluster.daemon_pod import PACKAGING
+from tools.testbed.cluster.logical_volume import LogicalVolume
 
-from . import before_lvmd, csi_controller, stage
+from . import before_lvmd, stage
 from .case import MIB, Case
-from .daemon_pod import PACKAGING
 from .kubernetes_document import run_block, sections
-from .logical_volume import LogicalVolume
 
 LOST = "lost-node"
 

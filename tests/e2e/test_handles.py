@@ -11,14 +11,15 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tools.dev import paths
-from tools.go.build import build
+from tools.testbed import paths
+from tools.testbed.cluster import csi_controller
+from tools.testbed.cluster.logical_volume import GROUP, LogicalVolume
+from tools.testbed.cluster.stages import say
+from tools.testbed.go.build import build
 
-from . import csi_controller
 from .cluster import ClusterCase
-from .logical_volume import GROUP, LogicalVolume
 from .online_snapshots import OnlineSnapshots
-from .stages import LIMIT_SECONDS, say
+from .stage_case import LIMIT_SECONDS
 
 
 class Handles(ClusterCase):

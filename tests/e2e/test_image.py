@@ -12,8 +12,8 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from tools.dev import paths
 from tools.image import Image, build_image
+from tools.testbed import paths
 
 
 class ReconcilerImage(unittest.TestCase):

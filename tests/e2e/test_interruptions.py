@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.e2e.kube.certificates import GUEST_VIEW_OF_HOST
+from tools.testbed.kube.certificates import GUEST_VIEW_OF_HOST
 
 from .case import MIB, Case, status
 

@@ -3,8 +3,9 @@
 import base64
 import json
 
+from tools.testbed.cluster.reconciler_unit import USER
+
 from .case import Case
-from .reconciler_unit import USER
 
 _FILE = "/run/case-kubeconfig/config"
 _UNIT = "case-kubeconfig"

@@ -4,8 +4,9 @@ docs/reconciler.md."""
 import json
 import uuid
 
+from tools.testbed.cluster.logical_volume import LogicalVolume
+
 from .case import MIB, Case
-from .logical_volume import LogicalVolume
 from .stage import NODE, VOLUME_GROUP
 
 

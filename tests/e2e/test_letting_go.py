@@ -1,8 +1,9 @@
 """Objects whose volumes cannot be removed, and abandoned objects. The ids in brackets are rules of
 docs/reconciler.md."""
 
+from tools.testbed.cluster.logical_volume import GROUP
+
 from .case import MIB, Case, finalizers
-from .logical_volume import GROUP
 from .stage import VOLUME_GROUP
 
 FAILED_PRECONDITION = 9

@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import json
 
+from tools.testbed.cluster.logical_volume import GROUP
+
 from . import node_capacity, second_group
 from .case import MIB, Case, condition, finalizers
-from .logical_volume import GROUP
 from .second_group import SecondGroup
 from .stage import VOLUME_GROUP
 

@@ -8,9 +8,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tools.dev.build import GCC
+from tools.testbed.build import GCC
+from tools.testbed.cluster import csi_controller
 
-from . import csi_controller
 from .cluster import ClusterCase
 
 _PROGRAM = "tests/object_store/object-store-tests"

@@ -1,7 +1,8 @@
 """Objects with the name of a volume group, as in TopoLVM's first versions."""
 
+from tools.testbed.cluster.logical_volume import LEGACY_GROUP
+
 from .case import MIB, Case
-from .logical_volume import LEGACY_GROUP
 from .stage import NODE, VOLUME_GROUP
 
 FAILED_PRECONDITION = 9

@@ -9,10 +9,10 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tests.e2e.kube import KubeError
+from tools.testbed.cluster.daemon_pod import ACCOUNT, PACKAGING, DaemonPod
+from tools.testbed.kube import KubeError
 
 from .cluster import ClusterCase
-from .daemon_pod import ACCOUNT, PACKAGING, DaemonPod
 from .online_snapshots import CLASS, NAMESPACE, SECRET, STORAGE, OnlineSnapshots
 
 NODE, OTHER_NODE = "online-rights", "online-rights-elsewhere"

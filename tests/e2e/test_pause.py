@@ -4,8 +4,8 @@ docs/reconciler.md."""
 import threading
 import time
 
-from tests.e2e.kube.fault_proxy import FaultProxy
-from tests.e2e.kube.faults import Fault, Kind, Request
+from tools.testbed.kube.fault_proxy import FaultProxy
+from tools.testbed.kube.faults import Fault, Kind, Request
 
 from .case import MIB, Case
 

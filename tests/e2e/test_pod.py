@@ -6,9 +6,10 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from tools.testbed.cluster.daemon_pod import ACCOUNT, NAMESPACE, PACKAGING, DaemonPod
+
 from . import pod_monitors
 from .cluster import ClusterCase
-from .daemon_pod import ACCOUNT, NAMESPACE, PACKAGING, DaemonPod
 
 RESTRICTED = "test-restricted"
 

@@ -1,7 +1,8 @@
 """The reconciler needs no privilege, its token appears in no output, and it has no huge pages."""
 
+from tools.testbed.cluster.reconciler_unit import USER
+
 from .case import Case
-from .reconciler_unit import USER
 
 CAPABILITY_SETS = ("CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb")
 

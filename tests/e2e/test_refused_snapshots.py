@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
+from tools.testbed.cluster.logical_volume import GROUP, LogicalVolume
+
 from .case import MIB, condition, finalizers
-from .logical_volume import GROUP, LogicalVolume
 from .online_case import SnapshotCase, snapshot_of
 from .online_snapshots import REPOSITORIES
 

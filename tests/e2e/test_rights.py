@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.e2e.kube import Answer
+from tools.testbed.cluster.daemon_pod import ACCOUNT, NAMESPACE, DaemonPod
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP, LogicalVolume
+from tools.testbed.kube import Answer
 
 from .cluster import ClusterCase
-from .daemon_pod import ACCOUNT, NAMESPACE, DaemonPod
-from .logical_volume import GROUP, LEGACY_GROUP, LogicalVolume
 
 HERE, THERE = "rights-here", "rights-there"
 CAPACITY = "capacity.topolvm.io/ssd"

@@ -1,8 +1,9 @@
 """Objects with a source become snapshots and clones of its volume. The ids in brackets are rules of
 docs/reconciler.md."""
 
+from tools.testbed.cluster.logical_volume import LogicalVolume
+
 from .case import MIB, Case, condition, status
-from .logical_volume import LogicalVolume
 from .stage import VOLUME_GROUP
 
 NOT_FOUND, OUT_OF_RANGE, INVALID_ARGUMENT = 5, 11, 3

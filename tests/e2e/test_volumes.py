@@ -2,9 +2,10 @@
 
 from typing import Any
 
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
+
 from . import stage
 from .case import MIB, Case, finalizers, status
-from .logical_volume import GROUP, LEGACY_GROUP
 
 FOREIGN_FINALIZER = "example.com/keep"
 

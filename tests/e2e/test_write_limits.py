@@ -5,9 +5,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from tools.testbed.cluster.daemon_pod import DaemonPod
+from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
+
 from .cluster import ClusterCase
-from .daemon_pod import DaemonPod
-from .logical_volume import GROUP, LEGACY_GROUP
 
 NODE = "write-limits"
 NODE_PATH = f"/api/v1/nodes/{NODE}"

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import ast
 import re
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from tools.bench.figures import FIGURES, SHOWS
 
-from .rules import Rule
+from .rules import Rule, read
 from .tree import ROOT, files
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
@@ -80,3 +81,18 @@ def unknown_figures(shows: Iterable[str] | None = None) -> list[str]:
     known = {f"{bench}: {figure}" for bench, figures in FIGURES.items() for figure in figures}
     named = {figure for figures in SHOWS.values() for figure in figures} if shows is None else shows
     return sorted(set(named) - known)
+
+
+def main(wanted: Sequence[str]) -> int:
+    """`./dev evidence`: prints the cases of the wanted rules, or of all, and then the findings."""
+    shown, rules = citations(), read()
+    for rule in rules:
+        if rule.in_force and (not wanted or rule.id in wanted):
+            print("\n  ".join([rule.id, *shown.get(rule.id, ())]))
+    found = findings(rules, shown)
+    print("\n".join([*found, f"{len(found)} findings"]))
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -109,3 +109,7 @@ def metrics(text: str, program: str) -> Iterator[str]:
     for label in map("".join, _LABEL.findall(text)):
         if not re.fullmatch(_METRIC, f'"{label}"'):
             yield f"metric-label {program} {label}"
+
+
+if __name__ == "__main__":  # ./dev lint --accept-interface
+    accept()

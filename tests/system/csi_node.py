@@ -5,9 +5,9 @@ from __future__ import annotations
 import hashlib
 from typing import Any
 
-from tools.vm import Machine
+from tools.testbed.grpc_call import Answer, call
+from tools.testbed.vm import Machine
 
-from .calls.grpc_call import Answer, call
 from .transfer_node import CONFIG, GROUP, TransferNode
 
 KUBELET = "/var/lib/kubelet"

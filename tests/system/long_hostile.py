@@ -11,10 +11,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from tools.vm.machine import CommandFailed
+from tools.testbed.grpc_call import Answer
+from tools.testbed.node import machine
+from tools.testbed.vm.machine import CommandFailed
 
-from .calls.grpc_call import Answer
-from .node import machine
 from .tenant_node import IMAGES, NAMES, TenantNode, host_state, make_images
 from .transfer_node import MIB, local, new_id
 

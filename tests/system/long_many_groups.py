@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 import unittest
 
-from .node import Node, machine
+from tools.testbed.node import Node, machine
 
 MIB = 1 << 20
 _GROUPS = 50

@@ -10,11 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from tools.dev import package_command, paths, vm_session
-from tools.dev.progress import Progress
-from tools.vm import Machine
+from tools.dev import package_command
+from tools.testbed import paths, vm_session
+from tools.testbed.grpc_call import call
+from tools.testbed.progress import Progress
+from tools.testbed.vm import Machine
 
-from .calls.grpc_call import call
 from .transfer_node import MIB, PASSWORD
 
 _VERSION = package_command.version()

@@ -9,9 +9,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from .calls.grpc_call import call
+from tools.testbed.grpc_call import call
+from tools.testbed.node import machine
+
 from .csi_node import KUBELET, CsiNode, ok
-from .node import machine
 from .transfer_node import MIB, local
 
 _GROUP = """

@@ -9,8 +9,8 @@ import unittest
 from pathlib import Path
 
 from tests.system.stores import RestStore, S3Store, SlowRelay, put_programs
+from tools.testbed.node import Node, machine
 
-from .node import Node, machine
 from .tree_on_node import Trees
 
 _PASSWORD = "password of the repository"

@@ -9,11 +9,11 @@ import tempfile
 import time
 import unittest
 
-from tools.go import build as go_tools
-from tools.dev.paths import CACHE
-from tests.e2e.kube.servers import free_ports
+from tools.testbed.go import build as go_tools
+from tools.testbed.kube.servers import free_ports
+from tools.testbed.node import machine
+from tools.testbed.paths import CACHE
 
-from .node import machine
 from .transfer_node import Target, TransferNode
 
 _SIZE_MIB = 512

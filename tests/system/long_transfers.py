@@ -8,7 +8,7 @@ import unittest
 from typing import Any
 
 from tests.system.stores import SlowRelay
-from tools.dev import paths
+from tools.testbed import paths
 
 from .transfer_case import RepositoryCase, TransferCase
 from .transfer_node import MIB, PASSWORD, Target, local, new_id, remote

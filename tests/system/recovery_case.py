@@ -5,7 +5,7 @@ from __future__ import annotations
 import unittest
 from typing import Any
 
-from .node import Node, machine
+from tools.testbed.node import Node, machine
 
 MIB = 1 << 20
 WORKER = "$(pgrep -fo '^/usr/lib/lvmd/lvmd-worker vg_n')"

@@ -7,10 +7,10 @@ import uuid
 from pathlib import Path
 from typing import Any
 
-from tools.vm import Machine
+from tools.testbed.grpc_call import call
+from tools.testbed.node import Node
+from tools.testbed.vm import Machine
 
-from .calls.grpc_call import call
-from .node import Node
 from .transfer_node import TransferNode
 
 _SCRIPT = Path(__file__).with_name("hostile_images.sh").read_text(encoding="utf-8")

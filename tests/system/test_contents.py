@@ -13,8 +13,9 @@ from typing import Any
 
 import pytest
 
-from .calls.grpc_call import SOCKET, Answer, answer, call
-from .node import machine
+from tools.testbed.grpc_call import SOCKET, Answer, answer, call
+from tools.testbed.node import machine
+
 from .transfer_node import CONFIG, GROUP, MIB, MOUNTS, TransferNode, local, new_id
 
 _KUBELET = "/var/lib/kubelet"

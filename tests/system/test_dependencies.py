@@ -7,7 +7,7 @@ import unittest
 
 import pytest
 
-from .node import Node, machine
+from tools.testbed.node import Node, machine
 
 MIB = 1 << 20
 # Until the queue of journald's socket is full.

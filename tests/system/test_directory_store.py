@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import unittest
 
-from .node import Node, machine
+from tools.testbed.node import Node, machine
 
 _MANIFEST = """\
 apiVersion: {group}/v1

@@ -8,7 +8,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from .node import Node, machine
+from tools.testbed.node import Node, machine
+
 from .recovery_case import MIB, WORKER, RecoveryCase
 
 _PREFIX = "e7a5ed00-"

@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
-from .node import Node, machine
+from tools.testbed.node import Node, machine
 
 MIB = 1 << 20
 # vg_h is on a disk that can hang. Its label is not at the beginning of the disk below, because LVM

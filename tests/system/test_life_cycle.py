@@ -7,8 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from tools.testbed.node import machine
+
 from .csi_node import CsiNode, ok
-from .node import machine
 from .transfer_node import MIB, local
 
 

@@ -9,7 +9,7 @@ import unittest
 
 import pytest
 
-from .node import READ_ONLY_SOCKET, SOCKET, Node, machine
+from tools.testbed.node import READ_ONLY_SOCKET, SOCKET, Node, machine
 
 MIB = 1 << 20
 _BY_HAND = """\

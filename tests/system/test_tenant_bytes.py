@@ -7,7 +7,8 @@ import unittest
 
 import pytest
 
-from .node import machine
+from tools.testbed.node import machine
+
 from .tenant_node import IMAGES, TenantNode, host_state, make_images
 
 _DISK = "/dev/disk/by-id/virtio-data"

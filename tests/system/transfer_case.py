@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from tests.system.stores import RestStore, S3Store, put_programs
+from tools.testbed.node import machine
 
-from .node import machine
 from .transfer_node import Target, TransferNode
 
 

@@ -12,11 +12,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from tests.system.calls.grpc_call import Answer, call
 from tests.system.stores import RestStore, S3Store
-from tools.vm import Machine
+from tools.testbed.grpc_call import Answer, call
+from tools.testbed.node import SOCKET, Node
+from tools.testbed.vm import Machine
 
-from .node import SOCKET, Node
 from .tree_on_node import Trees
 
 MIB = 1 << 20

@@ -5,8 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tests.system.trees import compare, odd
-
-from .node import Node
+from tools.testbed.node import Node
 
 _COMPARE, _ODD = "/srv/trees/compare.py", "/srv/trees/odd.py"
 

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tools.dev import paths
-from tools.vm import Machine, ensure_snapshot
+from tools.testbed import paths
+from tools.testbed.vm import Machine, ensure_snapshot
 
 from . import write_log
 

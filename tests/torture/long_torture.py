@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import unittest
 
-from tools.dev import paths
-from tools.dev.progress import Progress
-from tools.vm import Machine, ensure_snapshot
-
-from .run import Options, chosen, run
+from tools.testbed import paths
+from tools.testbed.progress import Progress
+from tools.testbed.vm import Machine, ensure_snapshot
+from tools.torture.run import Options, chosen, run
 
 _SEED = "1"
 _MINUTES = 1.5

@@ -11,12 +11,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from tools.dev import process
-from tools.dev.build import OPTIMIZED
-from tools.dev.errors import DevError
-from tools.dev.paths import CACHE, ROOT
-from tools.dev.progress import Progress
-from tools.vm import Machine
+from tools.testbed import process
+from tools.testbed.build import OPTIMIZED
+from tools.testbed.errors import DevError
+from tools.testbed.paths import CACHE, ROOT
+from tools.testbed.progress import Progress
+from tools.testbed.vm import Machine
 
 from . import programs, report, stage
 from .bench_vm import bench_vm

@@ -11,7 +11,7 @@ from types import TracebackType
 from typing import Any
 from urllib.parse import urlsplit
 
-from tests.e2e.kube import ControlPlane
+from tools.testbed.kube import ControlPlane
 
 from .samples import BenchError
 

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tools import vm
-from tools.dev.build import OPTIMIZED, Tree
-from tools.dev.progress import Progress
-from tools.dev.vm_session import installed_vm
+from tools.testbed import vm
+from tools.testbed.build import OPTIMIZED, Tree
+from tools.testbed.progress import Progress
+from tools.testbed.vm_session import installed_vm
 
 TREE = Tree(variant=OPTIMIZED, without=("*-tests", "*/torture-client"))
 
@@ -22,7 +22,7 @@ def bench_vm(progress: Progress, share: Path | None = None) -> Iterator[vm.Machi
         yield machine
 
 
-# The tests' VM has neither, to save time (tools/vm/README.md).
+# The tests' VM has neither, to save time (tools/testbed/vm/README.md).
 _LIKE_A_HOST = """
 sysctl -q -w kernel.randomize_va_space=2
 systemctl unmask --quiet systemd-logind.service

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from types import TracebackType
 
-from tests.e2e.kube import ControlPlane
+from tools.testbed.kube import ControlPlane
 
 from .api_connection import CLAIMS, PODS, VOLUMES
 from .claim_sightings import ClaimSightings

@@ -9,10 +9,10 @@ import textwrap
 from dataclasses import replace
 from pathlib import Path
 
-from tools.dev import packages, process
-from tools.dev.errors import DevError
-from tools.dev.paths import BUILD
-from tools.dev.progress import Progress
+from tools.testbed import packages, process
+from tools.testbed.errors import DevError
+from tools.testbed.paths import BUILD
+from tools.testbed.progress import Progress
 
 from .options import Options
 

@@ -8,14 +8,14 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tests.cluster import objects
-from tests.cluster.installation import AT_ONCE, THICK
-from tests.e2e.kube import KubeError
-from tools import vm
-from tools.dev.errors import DevError
-from tools.dev.progress import Progress
-from tools.dev.vm_session import install_tree
-from tools.go.build import GoToolsError
+from tools.testbed import vm
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.installation import AT_ONCE, THICK
+from tools.testbed.errors import DevError
+from tools.testbed.go.build import GoToolsError
+from tools.testbed.kube import KubeError
+from tools.testbed.progress import Progress
+from tools.testbed.vm_session import install_tree
 
 from . import csi_report, csi_stage
 from .api_connection import CLAIMS, PODS

@@ -7,11 +7,10 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 
-from tests.cluster import topolvm
-from tests.cluster.cluster_node import ClusterNode
-from tests.cluster.swap_stage import SwapStage
-from tests.e2e import csi_controller, daemon_pod, reconciler_unit
-from tools.vm import Machine
+from tools.testbed.cluster import csi_controller, daemon_pod, reconciler_unit, topolvm
+from tools.testbed.cluster.cluster_node import ClusterNode
+from tools.testbed.cluster.swap_stage import SwapStage
+from tools.testbed.vm import Machine
 
 from . import api_audit, stage
 from .api_connection import ApiConnection

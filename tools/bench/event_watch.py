@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from types import TracebackType
 
-from tests.e2e.kube import ControlPlane
+from tools.testbed.kube import ControlPlane
 
 from .api_connection import connect, headers
 from .samples import BenchError

@@ -5,8 +5,8 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from tools.dev.errors import DevError
-from tools.dev.progress import Progress
+from tools.testbed.errors import DevError
+from tools.testbed.progress import Progress
 
 from . import csi, load, peer, reconcile, transfer
 from .options import Options

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from tools.vm import Machine
+from tools.testbed.vm import Machine
 
 from .samples import BenchError
 

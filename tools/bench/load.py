@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from tools.dev.errors import DevError
-from tools.dev.progress import Progress
-from tools.vm import Machine
+from tools.testbed.errors import DevError
+from tools.testbed.progress import Progress
+from tools.testbed.vm import Machine
 
 from . import idle, load_report, programs, stage
 from .bench_vm import bench_vm

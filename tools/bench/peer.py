@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from tools.dev.errors import DevError
-from tools.dev.progress import Progress
-from tools.dev.vm_session import go_program
-from tools.vm import Machine
+from tools.testbed.errors import DevError
+from tools.testbed.progress import Progress
+from tools.testbed.vm import Machine
+from tools.testbed.vm_session import go_program
 
 from . import programs, report, stage
 from .bench_vm import bench_vm

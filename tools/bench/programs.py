@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Callable
 from statistics import median
 
-from tools.vm import Machine
+from tools.testbed.vm import Machine
 
 from .samples import BenchError, Samples, parse_line
 

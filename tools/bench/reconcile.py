@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from tools.dev.errors import DevError
-from tools.dev.progress import Progress
-from tools.go.build import GoToolsError
-from tests.e2e.kube import KubeError
+from tools.testbed.errors import DevError
+from tools.testbed.go.build import GoToolsError
+from tools.testbed.kube import KubeError
+from tools.testbed.progress import Progress
 
 from . import reconcile_report, reconcile_stage
 from .options import Options

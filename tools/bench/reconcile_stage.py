@@ -9,13 +9,13 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from urllib.parse import urlsplit
 
-from tests.e2e.daemon_pod import PACKAGING, DaemonPod
-from tests.e2e.reconciler_unit import ReconcilerUnit
-from tools.dev import paths
-from tools.dev.progress import Progress
-from tests.e2e.kube import ControlPlane
-from tests.e2e.kube.certificates import GUEST_VIEW_OF_HOST
-from tools.vm import Machine
+from tools.testbed import paths
+from tools.testbed.cluster.daemon_pod import PACKAGING, DaemonPod
+from tools.testbed.cluster.reconciler_unit import ReconcilerUnit
+from tools.testbed.kube import ControlPlane
+from tools.testbed.kube.certificates import GUEST_VIEW_OF_HOST
+from tools.testbed.progress import Progress
+from tools.testbed.vm import Machine
 
 from . import stage
 from .api_connection import ApiConnection

@@ -7,10 +7,10 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from tools.dev import process
-from tools.dev.errors import DevError
-from tools.dev.paths import ROOT
-from tools.dev.progress import Progress
+from tools.testbed import process
+from tools.testbed.errors import DevError
+from tools.testbed.paths import ROOT
+from tools.testbed.progress import Progress
 
 from . import document, judgement, stored
 from .samples import BenchError

@@ -7,8 +7,8 @@ import time
 from datetime import datetime, timezone
 from typing import Any
 
-from tools.dev.paths import ROOT
-from tools.vm import Machine
+from tools.testbed.paths import ROOT
+from tools.testbed.vm import Machine
 
 
 class Run:

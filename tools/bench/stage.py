@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
-from tools.vm import Machine
+from tools.testbed.vm import Machine
 
 from .samples import BenchError
 

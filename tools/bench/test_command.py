@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from tools.dev.progress import Progress
+from tools.testbed.progress import Progress
 
 from . import command
 

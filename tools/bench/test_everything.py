@@ -7,8 +7,8 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from tools.dev.errors import DevError
-from tools.dev.progress import Progress
+from tools.testbed.errors import DevError
+from tools.testbed.progress import Progress
 
 from . import everything
 from .options import Options

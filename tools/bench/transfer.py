@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from tools.dev.errors import DevError
-from tools.dev.progress import Progress
-from tests.system.calls.grpc_call import CallError
-from tools.vm import CommandFailed, Machine
+from tools.testbed.errors import DevError
+from tools.testbed.grpc_call import CallError
+from tools.testbed.progress import Progress
+from tools.testbed.vm import CommandFailed, Machine
 
 from . import stage, transfer_report
 from .bench_vm import bench_vm

@@ -6,8 +6,8 @@ from __future__ import annotations
 import json
 import shlex
 
-from tests.system.calls.grpc_call import call
-from tools.vm import Machine
+from tools.testbed.grpc_call import call
+from tools.testbed.vm import Machine
 
 from .samples import BenchError
 

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Sequence
 from types import TracebackType
 
-from tests.e2e.kube import ControlPlane
+from tools.testbed.kube import ControlPlane
 
 from .api_connection import VOLUMES
 from .event_watch import SILENT_SECONDS, EventWatch, wait_for_all

@@ -9,9 +9,9 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from tests.cluster import installation, stage
-from tests.cluster.claim import Claim
-from tools.vm.cluster import IMAGE
+from tools.testbed.cluster import installation, stage
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.vm.cluster import IMAGE
 
 _WAIT_SECONDS = 120.0
 _CLAIM, _RESTORED, _CLONE = "data", "restored", "clone"

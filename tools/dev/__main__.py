@@ -5,17 +5,18 @@ from __future__ import annotations
 import argparse
 import sys
 
-from tests.torture import command as torture_command
 from tools.bench import command as bench_command
+from tools.testbed import process
+from tools.testbed.build import build
+from tools.testbed.errors import DevError
+from tools.testbed.paths import ROOT
+from tools.testbed.progress import Progress
+from tools.torture import command as torture_command
 
 from . import (
     demo_command, evidence_command, fresh_command, image_command, lint_command, package_command,
-    process, tests_command, vm_command,
+    tests_command, vm_command,
 )
-from .build import build
-from .errors import DevError
-from .paths import ROOT
-from .progress import Progress
 
 _DESCRIPTION = """\
 The command for developers of lvmd. Each subcommand installs and builds what it needs, and reuses

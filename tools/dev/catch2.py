@@ -18,7 +18,9 @@ from pathlib import Path
 
 import pytest
 
-from .paths import CACHE, INSTALL_TREE, LOGS, ROOT, SUITE
+from tools.testbed import vm
+from tools.testbed.paths import CACHE, INSTALL_TREE, LOGS, ROOT, SUITE
+
 from .results import Case
 
 _REPORT_IN_VM = "/run/catch2-report.xml"
@@ -89,8 +91,6 @@ class Program(pytest.File):
             return report.read(), code
 
     def _run_in_vm(self, options: list[str], names: bytes, limit: float) -> tuple[bytes, int]:
-        from tools import vm
-
         program = "/" + str(self.path.relative_to(INSTALL_TREE))
         command = shlex.join([program, *options, "--out", _REPORT_IN_VM])
         snapshot = vm.ensure_snapshot(CACHE / "vm")

@@ -23,10 +23,11 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from . import build, packages, process
-from .errors import DevError
-from .paths import CACHE, ROOT
-from .progress import Progress
+from tools.testbed import build, packages, process
+from tools.testbed.errors import DevError
+from tools.testbed.paths import CACHE, ROOT
+from tools.testbed.progress import Progress
+
 from .results import Case, Result
 
 _PROGRAM = "clang-tidy-19"

@@ -11,13 +11,15 @@ import subprocess
 import sys
 from pathlib import Path
 
-from . import build, packages, process, suites
-from .errors import DevError
-from .paths import CACHE, ROOT
+from tools.testbed import build, packages, process
+from tools.testbed.errors import DevError
+from tools.testbed.paths import CACHE, ROOT
+from tools.testbed.progress import Progress
+from tools.testbed.vm_session import go_program, install_tree, installed_vm
+
+from . import suites
 from .parts import Runner
-from .progress import Progress
 from .vm_command import write_through
-from .vm_session import go_program, install_tree, installed_vm
 
 _SCRIPT = Path("tools/demo/demo.sh")
 _VOLUME, _SNAPSHOT, _CLUSTER = "volume", "snapshot", "cluster"

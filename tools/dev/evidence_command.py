@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import argparse
+import subprocess
+import sys
 
-from tests.lint import evidence, rules
-
-from .progress import Progress
+from tools.testbed.paths import ROOT
+from tools.testbed.progress import Progress
 
 
 def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
@@ -22,10 +23,5 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
-    shown, all_rules = evidence.citations(), rules.read()
-    for rule in (rule for rule in all_rules if rule.in_force):
-        if not arguments.rule or rule.id in arguments.rule:
-            print("\n  ".join([rule.id, *shown.get(rule.id, ())]))
-    found = evidence.findings(all_rules, shown)
-    print("\n".join([*found, f"{len(found)} findings"]), flush=True)
-    return 1 if found else 0
+    return subprocess.run([sys.executable, "-m", "tests.lint.evidence", *arguments.rule], cwd=ROOT,
+                          check=False).returncode

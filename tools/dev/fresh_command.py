@@ -12,12 +12,11 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from tools.vm import host_apt, hosts
-
-from . import packages, process
-from .errors import DevError
-from .paths import CACHE, ROOT
-from .progress import Progress
+from tools.testbed import packages, process
+from tools.testbed.errors import DevError
+from tools.testbed.paths import CACHE, ROOT
+from tools.testbed.progress import Progress
+from tools.testbed.vm import host_apt, hosts
 
 _INCLUDE = "ca-certificates,git"
 _CLONE = "/root/lvmd"

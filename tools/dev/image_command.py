@@ -7,11 +7,10 @@ import argparse
 from pathlib import Path
 
 from tools.image import PROGRAMS, ImageError, build_image
-
-from . import build
-from .errors import DevError
-from .paths import BUILD, CACHE
-from .progress import Progress
+from tools.testbed import build
+from tools.testbed.errors import DevError
+from tools.testbed.paths import BUILD, CACHE
+from tools.testbed.progress import Progress
 
 
 def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import argparse
+import sys
 import time
 
-from . import build, clang_tidy, packages
-from .errors import DevError
+from tools.testbed import build, packages, process
+from tools.testbed.errors import DevError
+from tools.testbed.progress import Progress
+
+from . import clang_tidy
 from .parts import Runner, run_suites
-from .progress import Progress
 from .results import Result, total
 from .tests_command import named, report
 
@@ -33,9 +36,8 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     suites = named(["lint", "lint-built"] if arguments.full else ["lint"])
     packages.ensure(*sorted({group for suite in suites for group in suite.groups}))
     if arguments.accept_interface:
-        from tests.lint import interface
-
-        interface.accept()
+        process.logged("recording the interface", [sys.executable, "-m", "tests.lint.interface"],
+                       progress, log_name="accept-interface")
     results = []
     for result in run_suites(suites, Runner(progress)):
         report(result)

@@ -11,14 +11,13 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tools.go import build as go_tools
 from tools.image import PROGRAMS, ImageError, build_image, debian
 from tools.package import contents, symbols
-
-from . import packages, process, vm_session
-from .errors import DevError
-from .paths import BUILD, CACHE, ROOT
-from .progress import Progress
+from tools.testbed import packages, process, vm_session
+from tools.testbed.errors import DevError
+from tools.testbed.go import build as go_tools
+from tools.testbed.paths import BUILD, CACHE, ROOT
+from tools.testbed.progress import Progress
 
 OUTPUT = BUILD / "packages"
 _VERSION = re.compile(r"(?m)^  version: '(.+)',$")

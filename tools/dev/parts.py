@@ -14,12 +14,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from tools.vm import hosts
+from tools.testbed import build, process, vm_session
+from tools.testbed.errors import DevError
+from tools.testbed.paths import LOGS, ROOT
+from tools.testbed.progress import Progress
+from tools.testbed.vm import hosts
 
-from . import build, process, vm_session
-from .errors import DevError
-from .paths import LOGS, ROOT
-from .progress import Progress
 from .results import Result, case_name, read_junit
 from .suites import Part, Suite
 

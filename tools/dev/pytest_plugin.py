@@ -12,8 +12,10 @@ from typing import Any
 
 import pytest
 
-from . import catch2, process
-from .paths import BUILD, CACHE, ROOT
+from tools.testbed import process
+from tools.testbed.paths import BUILD, CACHE, ROOT
+
+from . import catch2
 from .results import case_name
 
 _FUZZ_SECONDS = 20

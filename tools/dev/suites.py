@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .build import ADDRESS, FUZZ, GCC, THREAD, Variant
-from .errors import DevError
-from .paths import INSTALL_TREE, ROOT
+from tools.testbed.build import ADDRESS, FUZZ, GCC, THREAD, Variant
+from tools.testbed.errors import DevError
+from tools.testbed.paths import INSTALL_TREE, ROOT
 
 
 @dataclass(frozen=True)
@@ -38,9 +38,9 @@ class Part:
     those that are neither hidden nor marked `long`."""
     variant: Variant = GCC
     node: bool = False
-    """Its VM is the node of a cluster (`tools/vm/cluster`)."""
+    """Its VM is the node of a cluster (`tools/testbed/vm/cluster`)."""
     host: str = ""
-    """The distribution of its VM (`tools/vm/hosts.py`), if not that of `--host`."""
+    """The distribution of its VM (`tools/testbed/vm/hosts.py`), if not that of `--host`."""
     processors: int = 2
     """The processors of a VM that `tests/e2e` or `tests/cluster` starts. Other VMs have two. One takes
     less time (ADR 15)."""
@@ -110,15 +110,15 @@ SUITES = (
     Suite("unit", (
         Part("unit", program=_UNIT, groups=_BUILD),
         Part("unit-python", (
-            "tests/system/*/test_*.py", "tests/e2e/*/test_*.py", "tests/differential/test_*.py",
-            "tests/torture/test_*.py", "tools/*/test_*.py", "tests/cluster/test_mounts.py",
+            "tests/system/*/test_*.py", "tests/differential/test_*.py", "tests/torture/test_*.py",
+            "tools/**/test_*.py", "tests/cluster/test_mounts.py",
         ), without=(
-            "tools/vm/test_machine.py", "tests/differential/test_differential.py")),
+            "tools/testbed/vm/test_machine.py", "tests/differential/test_differential.py")),
     )),
     Suite("lint-built", (Part("lint-built", ("tests/lint/built/test_*.py",), groups=_BUILD),)),
     Suite("rpc", (Part("rpc", program=_RPC, groups=_BUILD),)),
     Suite("system", (
-        Part("system-vm", ("tools/vm/test_machine.py",), 10, ("vm",), waits=True),
+        Part("system-vm", ("tools/testbed/vm/test_machine.py",), 10, ("vm",), waits=True),
         Part("system", program=_SYSTEM, minutes=60, groups=_VM),
         Part("system-external", program=_EXTERNAL, minutes=20, groups=_VM, waits=True),
         Part("system-transfers", _TRANSFERS, 30, _VM, needs=_STORES),
@@ -142,7 +142,7 @@ _LONG_SETUPS = ("tests/system/long_setups.py",)
 _LONG_PACKAGES = ("tests/system/long_packages.py",)
 
 LONG = Suite("long", (
-    Part("long-node", ("tools/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
+    Part("long-node", ("tools/testbed/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
          needs=_STORES, without=(*_LONG_TRANSFERS, *_LONG_RECOVERY, *_LONG_HOSTILE, *_LONG_SETUPS,
                                  *_LONG_PACKAGES)),
     Part("long-setups", _LONG_SETUPS, 60, _VM),

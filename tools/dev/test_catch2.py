@@ -7,8 +7,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tools.testbed.paths import BUILD, ROOT
+
 from .catch2 import _escaped, read_report
-from .paths import BUILD, ROOT
 from .results import Case, read_junit
 
 HEAD = '<?xml version="1.0" encoding="UTF-8"?><Catch name="t"><Group name="t">'

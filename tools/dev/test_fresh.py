@@ -5,7 +5,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from tools.vm import host_apt
+from tools.testbed.vm import host_apt
 
 from .fresh_command import variables
 

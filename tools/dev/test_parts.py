@@ -13,9 +13,10 @@ from collections.abc import Callable
 from pathlib import Path
 from unittest import mock
 
+from tools.testbed.paths import BUILD, ROOT
+from tools.testbed.progress import Progress
+
 from . import parts
-from .paths import BUILD, ROOT
-from .progress import Progress
 from .results import Result
 from .suites import Part, Suite
 
@@ -161,7 +162,8 @@ class Termination(unittest.TestCase):
             f"'trap \"\" TERM; exec sleep 600 >{directory}/alive', shell=True, "
             "start_new_session=True).wait()\n")
         dev = subprocess.Popen([sys.executable, "-c", f"""
-from tools.dev import process, suites
+from tools.dev import suites
+from tools.testbed import process
 process._GRACE_SECONDS = 0.5
 part = suites.Part("parts-example", ("{directory.relative_to(ROOT)}/test_example.py",))
 suites.ALL = (suites.Suite("example", (part, part)),)

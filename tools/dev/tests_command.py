@@ -8,13 +8,13 @@ import threading
 from collections.abc import Sequence
 from dataclasses import replace
 
-from tools.vm import hosts
+from tools.testbed import packages
+from tools.testbed.errors import DevError
+from tools.testbed.paths import LOGS
+from tools.testbed.progress import Progress
+from tools.testbed.vm import hosts
 
-from . import packages
-from .errors import DevError
 from .parts import Runner, run_suites
-from .paths import LOGS
-from .progress import Progress
 from .results import Result, total
 from .suites import ALL, DEFAULT, LONG, Suite
 

@@ -7,9 +7,9 @@ import shlex
 import sys
 from pathlib import Path
 
-from .errors import DevError
-from .progress import Progress
-from .vm_session import installed_vm
+from tools.testbed.errors import DevError
+from tools.testbed.progress import Progress
+from tools.testbed.vm_session import installed_vm
 
 
 def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
-from tools.go import build as go_tools
-from tools.dev.paths import CACHE
+from tools.testbed.go import build as go_tools
+from tools.testbed.paths import CACHE
 
 NAMES = ("rest-server", "versitygw")
 

@@ -1,1 +1,0 @@
-"""Calls of lvmd in the test VM, with grpcurl."""

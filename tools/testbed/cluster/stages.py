@@ -1,0 +1,46 @@
+"""A stage is the VMs and servers that all cases of a run share. These functions serve every stage."""
+
+from __future__ import annotations
+
+import atexit
+import sys
+from collections.abc import Callable
+from typing import Protocol, TypeVar
+
+from tools.testbed import paths
+from tools.testbed.process import end_normally_on_sigterm
+from tools.testbed.vm import Machine
+
+
+class Stage(Protocol):
+    """What a suite sets up for its cases."""
+
+    def describe(self) -> str:
+        """For a failure: the state, and the end of all logs."""
+
+    def close(self) -> None:
+        """Ends everything."""
+
+
+_AnyStage = TypeVar("_AnyStage", bound=Stage)
+
+
+def kept(make: Callable[[], _AnyStage]) -> _AnyStage:
+    """Makes a stage that the end of the process closes.
+
+    Call it on the main thread: a VM ends with the thread that started it.
+    """
+    end_normally_on_sigterm()
+    stage = make()
+    atexit.register(stage.close)
+    return stage
+
+
+def save_journal(machine: Machine, name: str = paths.SUITE) -> None:
+    """Into the folder of the logs."""
+    journal = machine.run("journalctl --boot --no-pager --output=short-precise")
+    (paths.LOGS / f"{name}.journal").write_bytes(journal.data)
+
+
+def say(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)

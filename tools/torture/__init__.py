@@ -1,0 +1,1 @@
+"""`./dev torture` sends random requests while it injects faults. See README.md."""
