@@ -79,12 +79,12 @@ class PodCase(KillCase):
         self.eventually(f"the content of the snapshot {snapshot} is gone", lambda: not contents(),
                         lambda: json.dumps(contents(), indent=2))
 
-    def wait_for_work(self, claims: list[Claim], limit: float = TAKE_OVER_SECONDS) -> None:
+    def wait_for_work(self, claims: list[Claim]) -> None:
         """Waits until the claims are bound."""
         for claim in claims:
             self.eventually(f"{claim} is bound",
                             lambda: claim.read()["status"]["phase"] == "Bound", self.shown(claim),
-                            limit)
+                            TAKE_OVER_SECONDS)
 
     def assert_each_has_one_volume(self, claims: list[Claim], snapshots: int = 0) -> None:
         """Of these claims each has one PersistentVolume, one LogicalVolume and one LV, and so many

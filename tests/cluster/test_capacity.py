@@ -8,14 +8,13 @@ from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import AT_ONCE, THICK, THIN, THIN_XFS
 from tools.testbed.cluster.objects import PATH
 
-from .capacity_case import CapacityCase
-from .claim_case import MIB
+from .claim_case import MIB, ClaimCase
 
 _WANTED = "1Gi"
 _LEFT = 512 * MIB
 
 
-class Capacity(CapacityCase):
+class Capacity(ClaimCase):
     def test_a_claim_waits_for_space(self) -> None:
         """[E-FLOW-10, C-CAPA-1, C-CAPA-2, C-PLACE-1, C-PLACE-3, R-CAP-1]"""
         [node] = self.stage.nodes

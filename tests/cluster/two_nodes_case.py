@@ -10,7 +10,7 @@ from tools.testbed.cluster.objects import PATH
 from tools.testbed.cluster.stage import VOLUME_GROUP
 
 from . import two_nodes_stage
-from .capacity_case import CapacityCase
+from .claim_case import ClaimCase
 
 _FILES = 4
 WRITE = f"""
@@ -23,7 +23,7 @@ CHECK = f"cd {PATH} && sha256sum -c sums && sleep infinity"
 """The container ends with an error if one of the files that WRITE has written is not complete."""
 
 
-class TwoNodesCase(CapacityCase):
+class TwoNodesCase(ClaimCase):
     stage: two_nodes_stage.TwoNodesStage
     limit_seconds = 300.0
 

@@ -44,10 +44,8 @@ def create(name: str, volume: str, size: int, device_class: str = "thick", befor
     return Step(name, "CreateLV", request, before)
 
 
-def remove(name: str, volume: str, device_class: str = "thick", before: str = "",
-           after: str = "") -> Step:
-    return Step(name, "RemoveLV", {"name": volume, "device_class": device_class}, before,
-                after=after)
+def remove(name: str, volume: str, device_class: str = "thick", before: str = "") -> Step:
+    return Step(name, "RemoveLV", {"name": volume, "device_class": device_class}, before)
 
 
 def resize(name: str, volume: str, size: int, device_class: str = "thick") -> Step:

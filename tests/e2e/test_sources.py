@@ -6,7 +6,7 @@ from tools.testbed.cluster.logical_volume import LogicalVolume
 from .case import MIB, Case, condition, status
 from .stage import VOLUME_GROUP
 
-NOT_FOUND, OUT_OF_RANGE, INVALID_ARGUMENT = 5, 11, 3
+NOT_FOUND, OUT_OF_RANGE = 5, 11
 
 
 class Sources(Case):

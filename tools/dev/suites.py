@@ -20,14 +20,13 @@ class Part:
 
     name: str
     files: tuple[str, ...] = ()
-    """Patterns relative to the repository's root: Python files, or sources of fuzzers."""
+    """Patterns relative to the repository's root: Python files, or sources of fuzzers. If several
+    parts with the same tag match a file, it belongs to the part with the longest pattern."""
     minutes: float = 5
     """The time limit of its cases, without compilation."""
     groups: tuple[str, ...] = ()
     """Package groups of `./dev setup`. With `build`, the project is first built and installed into
     a folder; with `vm`, so are the other programs of the VM."""
-    without: tuple[str, ...] = ()
-    """Patterns of files that belong to another part."""
     needs: tuple[str, ...] = ()
     """Go programs that the cases use."""
     program: str = ""
@@ -37,8 +36,6 @@ class Part:
     """Runs only the cases that have this tag of Catch2 or this marker of pytest. Without it, runs
     those that are neither hidden nor marked `long`."""
     variant: Variant = GCC
-    node: bool = False
-    """Its VM is the node of a cluster (`tools/testbed/vm/cluster`)."""
     host: str = ""
     """The distribution of its VM (`tools/testbed/vm/hosts.py`), if not that of `--host`."""
     processors: int = 2
@@ -46,6 +43,11 @@ class Part:
     less time (ADR 15)."""
     waits: bool = False
     """It may run beside two others: its cases mostly wait, or it is short."""
+
+    @property
+    def node(self) -> bool:
+        """True if its VM is the node of a cluster (`tools/testbed/vm/cluster`)."""
+        return "kubelet" in self.needs
 
     def paths(self, listing: bool = False) -> list[str]:
         """The paths that pytest collects, relative to the repository's root. To list cases, the
@@ -55,13 +57,17 @@ class Part:
             if "vm" in self.groups and not listing:
                 path = INSTALL_TREE / "usr/lib/lvmd/tests" / path.name
             return [str(path.relative_to(ROOT))]
-        found = _matches(self.files) - _matches(self.without)
+        others = [pattern for suite in ALL for part in suite.parts
+                  if part != self and part.tag == self.tag for pattern in part.files]
+        found: set[str] = set()
+        for pattern in self.files:
+            found |= _matches(pattern) - _matches(*(p for p in others if len(p) > len(pattern)))
         if not found:
             raise DevError(f"part {self.name}: there is no {' or '.join(self.files)}")
         return sorted(found)
 
 
-def _matches(patterns: tuple[str, ...]) -> set[str]:
+def _matches(*patterns: str) -> set[str]:
     return {str(path.relative_to(ROOT)) for pattern in patterns for path in ROOT.glob(pattern)}
 
 
@@ -89,20 +95,15 @@ _CLUSTER = (*_KUBERNETES, "kube-controller-manager", "kube-scheduler", "kubelet"
 _UNIT, _RPC, _SYSTEM, _EXTERNAL = (
     "tests/unit/unit-tests", "tests/rpc/rpc-tests", "tests/system/system-tests",
     "tests/system/external-tests")
-# Their cases wait for time limits: disks and processes that hang.
-_ISOLATION = ("tests/system/test_isolation.py",)
-_LIFE_CYCLE = ("tests/system/test_life_cycle.py",)
-_SANITY = ("tests/cluster/test_sanity.py",)
-# Files that take about half of the time of their suite; all other files are the second half.
-_TRANSFERS = ("tests/system/test_transfers.py",)
+# These files take about half of the time of the suite e2e.
 _E2E_FIRST = tuple(f"tests/e2e/test_{name}.py" for name in (
     "api_answers", "bad_input", "capacity", "conditions", "container", "definitions", "document",
     "faults"))
 
 CLUSTER = Suite("cluster", (
-    Part("cluster", ("tests/cluster/test_*.py",), 30, _E2E, needs=_CLUSTER, node=True,
-         without=("tests/cluster/test_mounts.py", *_SANITY), processors=1),
-    Part("cluster-sanity", _SANITY, 20, _E2E, needs=(*_KUBERNETES, "csi-sanity"), processors=1),
+    Part("cluster", ("tests/cluster/test_*.py",), 30, _E2E, needs=_CLUSTER, processors=1),
+    Part("cluster-sanity", ("tests/cluster/test_sanity.py",), 20, _E2E,
+         needs=(*_KUBERNETES, "csi-sanity"), processors=1),
 ), side_by_side=True)
 
 SUITES = (
@@ -111,9 +112,7 @@ SUITES = (
         Part("unit", program=_UNIT, groups=_BUILD),
         Part("unit-python", (
             "tests/system/*/test_*.py", "tests/differential/test_*.py", "tests/torture/test_*.py",
-            "tools/**/test_*.py", "tests/cluster/test_mounts.py",
-        ), without=(
-            "tools/testbed/vm/test_machine.py", "tests/differential/test_differential.py")),
+            "tools/**/test_*.py", "tests/cluster/test_mounts.py")),
     )),
     Suite("lint-built", (Part("lint-built", ("tests/lint/built/test_*.py",), groups=_BUILD),)),
     Suite("rpc", (Part("rpc", program=_RPC, groups=_BUILD),)),
@@ -121,51 +120,45 @@ SUITES = (
         Part("system-vm", ("tools/testbed/vm/test_machine.py",), 10, ("vm",), waits=True),
         Part("system", program=_SYSTEM, minutes=60, groups=_VM),
         Part("system-external", program=_EXTERNAL, minutes=20, groups=_VM, waits=True),
-        Part("system-transfers", _TRANSFERS, 30, _VM, needs=_STORES),
-        Part("system-node", ("tests/system/test_*.py",), 50, _VM,
-             without=(*_TRANSFERS, *_ISOLATION, *_LIFE_CYCLE)),
-        Part("system-debian13", _LIFE_CYCLE, 10, _VM, host="debian13"),
-        Part("system-isolation", _ISOLATION, 15, _VM, waits=True),
+        Part("system-transfers", ("tests/system/test_transfers.py",), 30, _VM, needs=_STORES),
+        Part("system-node", ("tests/system/test_*.py",), 50, _VM),
+        Part("system-debian13", ("tests/system/test_life_cycle.py",), 10, _VM, host="debian13"),
+        # Its cases wait for the timeouts of disks and processes that hang.
+        Part("system-isolation", ("tests/system/test_isolation.py",), 15, _VM, waits=True),
     ), side_by_side=True),
     Suite("e2e", (
         Part("e2e-first", _E2E_FIRST, 30, _E2E, needs=_KUBERNETES, processors=1),
-        Part("e2e-second", ("tests/e2e/test_*.py",), 28, _E2E, needs=_KUBERNETES,
-             without=_E2E_FIRST, processors=1),
+        Part("e2e-second", ("tests/e2e/test_*.py",), 28, _E2E, needs=_KUBERNETES, processors=1),
     ), side_by_side=True),
     CLUSTER,
 )
 
-_LONG_TRANSFERS = ("tests/system/long_transfer*.py", "tests/system/long_stores.py")
-_LONG_RECOVERY = ("tests/system/long_recovery.py",)
-_LONG_HOSTILE = ("tests/system/long_hostile.py",)
-_LONG_SETUPS = ("tests/system/long_setups.py",)
-_LONG_PACKAGES = ("tests/system/long_packages.py",)
-
 LONG = Suite("long", (
     Part("long-node", ("tools/testbed/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
-         needs=_STORES, without=(*_LONG_TRANSFERS, *_LONG_RECOVERY, *_LONG_HOSTILE, *_LONG_SETUPS,
-                                 *_LONG_PACKAGES)),
-    Part("long-setups", _LONG_SETUPS, 60, _VM),
-    Part("long-packages", _LONG_PACKAGES, 120, ("vm", "e2e", "package"), needs=("topolvm-lvmd",)),
-    Part("long-hostile", _LONG_HOSTILE, 60, _VM),
+         needs=_STORES),
+    Part("long-setups", ("tests/system/long_setups.py",), 60, _VM),
+    Part("long-packages", ("tests/system/long_packages.py",), 120, ("vm", "e2e", "package"),
+         needs=("topolvm-lvmd",)),
+    Part("long-hostile", ("tests/system/long_hostile.py",), 60, _VM),
     Part("long-hostile-cluster", ("tests/cluster/long_hostile.py",), 40, _E2E,
-         needs=(*_CLUSTER, "rest-server"), node=True),
-    Part("long-recovery", _LONG_RECOVERY, 90, _VM),
-    Part("long-transfers", _LONG_TRANSFERS, 240, _VM, needs=_STORES),
+         needs=(*_CLUSTER, "rest-server")),
+    Part("long-recovery", ("tests/system/long_recovery.py",), 90, _VM),
+    Part("long-transfers", ("tests/system/long_transfer*.py", "tests/system/long_stores.py"), 240,
+         _VM, needs=_STORES),
     Part("long-torture", ("tests/torture/long_*.py",), 90, _VM),
     Part("long-node-variations", ("tests/system/test_*.py",), 60, _VM, needs=_STORES, tag="long"),
     Part("long-e2e-variations", ("tests/e2e/test_*.py",), 40, _E2E, needs=_KUBERNETES, tag="long"),
     Part("long-cluster-variations", ("tests/cluster/test_*.py",), 40, _E2E, needs=_CLUSTER,
-         node=True, tag="long"),
+         tag="long"),
     Part("long-e2e", ("tests/e2e/long_*.py",), 30, _E2E, needs=_KUBERNETES),
     Part("long-cluster", tuple(
         f"tests/cluster/long_{name}.py" for name in ("kills", "many", "reboot")), 60, _E2E,
-        needs=_CLUSTER, node=True),
+        needs=_CLUSTER),
     Part("long-attach", ("tests/cluster/long_attach.py",), 15, _E2E,
-         needs=(*_CLUSTER, "csi-attacher"), node=True),
+         needs=(*_CLUSTER, "csi-attacher")),
     Part("long-pods", ("tests/cluster/long_pods.py",), 60, _E2E,
-         needs=(*_CLUSTER, "csi-attacher"), node=True),
-    Part("long-swap", ("tests/cluster/long_swap.py",), 20, _E2E, node=True,
+         needs=(*_CLUSTER, "csi-attacher")),
+    Part("long-swap", ("tests/cluster/long_swap.py",), 20, _E2E,
          needs=(*_CLUSTER, "hypertopolvm", "driver-registrar")),
     Part("long-sanity", ("tests/cluster/long_sanity.py",), 20, _E2E,
          needs=(*_KUBERNETES, "csi-sanity")),
@@ -173,7 +166,7 @@ LONG = Suite("long", (
          needs=(*_KUBERNETES, "csi-sanity", "hypertopolvm")),
     Part("long-two-nodes",
          ("tests/cluster/long_two_nodes.py", "tests/cluster/long_lost_node.py"), 45, _E2E,
-         needs=(*_CLUSTER, "rest-server"), node=True),
+         needs=(*_CLUSTER, "rest-server")),
     Part("fuzz", ("tests/fuzz/fuzz_*.cpp",), 10, _BUILD, variant=FUZZ),
     Part("asan-unit", program=_UNIT, minutes=15, groups=_BUILD, variant=ADDRESS),
     Part("asan-rpc", program=_RPC, minutes=15, groups=_BUILD, variant=ADDRESS),
@@ -185,7 +178,7 @@ LONG = Suite("long", (
     Part("long-differential", ("tests/differential/test_differential.py",), 25, _E2E,
          needs=("topolvm-lvmd",)),
     Part("long-external-storage", ("tests/cluster/long_external_storage.py",), 75, _E2E,
-         needs=(*_CLUSTER, "storage-e2e", "agnhost", "ginkgo"), node=True),
+         needs=(*_CLUSTER, "storage-e2e", "agnhost", "ginkgo")),
 ))
 
 ALL = (*SUITES, LONG)

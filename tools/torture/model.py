@@ -113,10 +113,6 @@ class Model:
     def present(self) -> list[Volume]:
         return [volume for volume in self.volumes.values() if True in volume.there]
 
-    def unsettled(self) -> list[Volume]:
-        return [volume for volume in self.volumes.values()
-                if len(volume.there) > 1 or (volume.surely_there and len(volume.sizes) > 1)]
-
     def _create(self, operation: Operation, answers: _Answers) -> Iterator[Finding]:
         size = round_up(operation["size"])
         yield from self._made(operation, answers, size, "", "rw", {})

@@ -130,9 +130,6 @@ class Stage:
         return [int(words[0]) for words in split
                 if len(words) == 2 and f"{words[1]} ".startswith(prefix)]
 
-    def is_healthy(self) -> bool:
-        return self.machine.run("lvmd health", timeout=30).exit_code == 0
-
     def await_health(self, seconds: int) -> str:
         """"" when everything is SERVING; the output of `lvmd health` if that takes too long."""
         done = self.machine.run(
@@ -177,9 +174,6 @@ class Stage:
             "systemctl -q is-active torture-client || exit 0; sleep 0.25; done; exit 1",
             timeout=seconds * 2 + 60)
         return done.exit_code == 0
-
-    def client_runs(self) -> bool:
-        return self.machine.run("systemctl -q is-active torture-client").exit_code == 0
 
     def kill_client(self) -> None:
         self.try_shell("systemctl kill -s KILL torture-client; sleep 1")
