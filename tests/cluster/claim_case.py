@@ -139,7 +139,7 @@ class ClaimCase(Case):
             f"lvs --noheadings --options=lv_name {stage.VOLUME_GROUP} | grep -F {handle}; "
             f"grep -l -F {claim.volume_name} /proc/[0-9]*/mountinfo 2>/dev/null; "
             f"find /var/lib/kubelet -xdev -name '*{claim.volume_name}*'; "
-            f"ls --directory {claim.staging_folder(handle)} 2>/dev/null")
+            f"ls --directory {claim.staging_directory(handle)} 2>/dev/null")
         self.eventually(f"{claim} leaves nothing on the node",
                         lambda: not self.stage.node.run(search)[1],
                         lambda: self.stage.node.run(search)[1])

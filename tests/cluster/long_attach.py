@@ -43,7 +43,7 @@ class Attach(ClaimCase):
             "volumes.kubernetes.io/controller-managed-attach-detach"], "true")
 
         handle = claim.handle()
-        holder = self.hold(f"--working-directory={claim.staging_folder(handle)}/globalmount")
+        holder = self.hold(f"--working-directory={claim.staging_directory(handle)}/globalmount")
         self.delete_pod()
         # The reconciler does not write a state that ends while it writes.
         self.assert_passes_one_of(claim, ("VolumeReady", "Failed"), ("Failed",))

@@ -96,7 +96,7 @@ class Mounts(KillCase):
         device = self.device_of(f"/dev/{VOLUME_GROUP}/{handle}")
         self.assertEqual(
             sorted(mount.target for mount in self.host_mounts(device)),
-            sorted([f"{claim.staging_folder(handle)}/globalmount", target]))
+            sorted([f"{claim.staging_directory(handle)}/globalmount", target]))
         self.eventually("the pod has written",
                         lambda: self.in_pod(f"cat {PATH}/file || true", claim.name) == "whole",
                         lambda: self.in_pod(f"ls -la {PATH}", claim.name))

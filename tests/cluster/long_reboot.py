@@ -32,7 +32,7 @@ class Reboot(ClaimCase):
         handle = claim.handle()
         device = self.device_of(f"/dev/{VOLUME_GROUP}/{handle}")
         self.assertEqual(sorted(mount.target for mount in self.host_mounts(device)),
-                         sorted([f"{claim.staging_folder(handle)}/globalmount", target]))
+                         sorted([f"{claim.staging_directory(handle)}/globalmount", target]))
         self.eventually("the status has one publication",
                         lambda: self.status(claim.logical_volume()) == ("Published", 1),
                         self.shown(claim))

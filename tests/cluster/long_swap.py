@@ -47,7 +47,7 @@ class Writer:
     @property
     def staging(self) -> str:
         """Where lvmd stages the file system."""
-        return f"{Claim.staging_folder(self.claim.handle())}/globalmount"
+        return f"{Claim.staging_directory(self.claim.handle())}/globalmount"
 
 
 class Swap(ClaimCase):

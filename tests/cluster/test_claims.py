@@ -58,7 +58,7 @@ class Claims(ClaimCase):
                         lambda: claim.logical_volume()["status"]["csiPublications"] == 2,
                         self.shown(claim))
         device = self.device_of(f"/dev/{VOLUME_GROUP}/{claim.handle()}")
-        staging = f"{claim.staging_folder(claim.handle())}/globalmount"
+        staging = f"{claim.staging_directory(claim.handle())}/globalmount"
         self.assertEqual(sorted(mount.target for mount in self.host_mounts(device)),
                          sorted([staging, *targets]))
 

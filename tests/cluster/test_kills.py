@@ -29,7 +29,7 @@ class Kills(KillCase):
         target = claim.pod_target(self.wait_for_pod(self.name))
         handle = claim.handle()
         device = self.device_of(f"/dev/{VOLUME_GROUP}/{handle}")
-        staging = f"{claim.staging_folder(handle)}/globalmount"
+        staging = f"{claim.staging_directory(handle)}/globalmount"
         self.assertEqual(sorted(mount.target for mount in self.host_mounts(device)),
                          sorted([staging, target]))
         self.assert_writes_on(f"{target}/numbers")

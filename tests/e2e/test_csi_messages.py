@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import unittest
 
-from tools.testbed.go.build import module_folder
+from tools.testbed.go.build import module_directory
 from tools.testbed.paths import CACHE, ROOT
 
 from . import csi_messages
@@ -30,7 +30,7 @@ class CsiMessages(unittest.TestCase):
 
 def specification(module: str, version: str) -> csi_messages.Parts:
     """The messages of the version that the folder `module` of tools/testbed/go pins."""
-    folder = module_folder(module, _SPECIFICATION, CACHE / "go")
+    folder = module_directory(module, _SPECIFICATION, CACHE / "go")
     if f"@v{version}." not in folder.name:
         raise AssertionError(f"tools/testbed/go/{module} has {folder.name}, not version {version}")
     return csi_messages.read(folder / "csi.proto")

@@ -37,7 +37,7 @@ ALLOWED = 0.05
 # The installed files in the VM that an older build replaces.
 _INSTALLED = ("usr/lib/lvmd", "usr/sbin/lvmd", "usr/lib/systemd/system/lvmd.service",
               "usr/lib/systemd/system/lvmd.socket", "usr/lib/systemd/system/lvmd-ro.socket")
-_OLD_FOLDER = "/root/old"
+_OLD_DIRECTORY = "/root/old"
 
 
 @dataclass(frozen=True)
@@ -87,7 +87,7 @@ def run(progress: Progress, output: Path, options: Options, commit: str) -> int:
     with bench_vm(progress, share=share) as machine:
         try:
             with progress.step("making the volume group"):
-                machine.run(f"cp -a /mnt {_OLD_FOLDER}", timeout=300, check=True)
+                machine.run(f"cp -a /mnt {_OLD_DIRECTORY}", timeout=300, check=True)
                 stage.make_group(machine)
                 volumes = stage.grow_group(machine, min(options.volumes), options.activate)
             times = {who: joined(taken) for who, taken in
@@ -132,13 +132,13 @@ def _build(machine: Machine, who: str) -> Iterator[None]:
         yield
         return
     # bench-client of the new build measures both.
-    binds = " && ".join(f"mount --bind {_OLD_FOLDER}/{path} /{path}" for path in _INSTALLED)
-    bench = f"mount --bind /usr/lib/lvmd/bench {_OLD_FOLDER}/usr/lib/lvmd/bench"
+    binds = " && ".join(f"mount --bind {_OLD_DIRECTORY}/{path} /{path}" for path in _INSTALLED)
+    bench = f"mount --bind /usr/lib/lvmd/bench {_OLD_DIRECTORY}/usr/lib/lvmd/bench"
     machine.run(f"{bench} && {binds} && systemctl daemon-reload", check=True)
     yield
     paths = " ".join(f"/{path}" for path in reversed(_INSTALLED))
     machine.run("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket; "
-                f"umount {paths} {_OLD_FOLDER}/usr/lib/lvmd/bench && systemctl daemon-reload",
+                f"umount {paths} {_OLD_DIRECTORY}/usr/lib/lvmd/bench && systemctl daemon-reload",
                 check=True)
 
 
@@ -152,10 +152,10 @@ def _commit(name: str) -> str:
 
 def _installed(commit: str, progress: Progress) -> Path:
     """The files that `meson install` installs from the commit, cached for the next run."""
-    folder = CACHE / "against" / commit
-    if folder.exists():
-        return folder
-    work = folder.with_suffix(".work")
+    directory = CACHE / "against" / commit
+    if directory.exists():
+        return directory
+    work = directory.with_suffix(".work")
     shutil.rmtree(work, ignore_errors=True)
     (work / "source").mkdir(parents=True)
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, check=True, capture_output=True)
@@ -171,6 +171,6 @@ def _installed(commit: str, progress: Progress) -> Path:
                         "--destdir", work / "tree"]),
     ):
         process.logged(f"{label}: {step}", command, progress, log_name="against", env=environment)
-    (work / "tree").rename(folder)
+    (work / "tree").rename(directory)
     shutil.rmtree(work)
-    return folder
+    return directory

@@ -1,5 +1,4 @@
-"""The moments of claims, their volumes and their pods, as watches have shown them. Made from the
-watches' lines."""
+"""Reads from the lines of watches when claims, their volumes and their pods reach each state."""
 
 from __future__ import annotations
 
@@ -21,7 +20,7 @@ def _is_bound(claim: Object) -> bool:
 
 
 def _runs(pod: Object) -> bool:
-    """Each of its containers does."""
+    """True if all containers of the pod run."""
     containers = pod.get("status", {}).get("containerStatuses", [])
     return bool(containers) and all("running" in each.get("state", {}) for each in containers)
 
@@ -39,7 +38,8 @@ class ClaimSightings:
         self._first: dict[tuple[str, str, str], float] = {}
 
     def first(self, kind: str, name: str, moment: str) -> float | None:
-        """When the object of this kind and name was first seen at that moment; None before."""
+        """When the object of this kind and name was first seen in the state `moment`; None until
+        then."""
         return self._first.get((kind, name, moment))
 
     def take(self, line: bytes, when: float) -> None:

@@ -1,4 +1,5 @@
-"""Watches of claims, volumes, LogicalVolumes and pods that record when each gets how far."""
+"""Watches of claims, volumes, LogicalVolumes and pods that record when each object reaches each
+state."""
 
 from __future__ import annotations
 
@@ -38,8 +39,9 @@ class ClaimWatch:
 
     def wait(self, kind: str, names: Sequence[str], moment: str,
              tell: Callable[[str], None] = lambda text: None) -> list[float]:
-        """When each of these objects was first seen at this moment, when all were. Calls `tell` with
-        their number. Raises BenchError if none comes for three minutes."""
+        """Waits until all these objects have reached the state `moment`, and returns the time of
+        each. Calls `tell` with the count so far. Raises BenchError after three minutes without
+        progress."""
         return wait_for_all(
             self._news, self._watches,
             lambda: [self._sightings.first(kind, name, moment) for name in names], tell,

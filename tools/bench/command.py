@@ -24,7 +24,7 @@ _BENCHES = {
     "load": ("load", "lvmd: ten idle minutes, and memory over 10,000 calls"),
     "reconcile": ("reconcile", "the reconciler: traffic and memory with 10,000 CRs, a restart"),
     "csi": ("csi", "claims and pods with lvmd's CSI driver and TopoLVM's, in one cluster"),
-    "transfer": ("transfer", "backup and restore of 1 GB, beside restic alone"),
+    "transfer": ("transfer", "backup and restore of 1 GB, compared with restic alone"),
 }
 _REPORT_TEXT = "no measurement: judges and draws the stored numbers"
 # TopoLVM's lvmd is measured in two halves.
@@ -75,7 +75,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         help="for transfer: the MB that are backed up and restored (default: 1000)")
     parser.add_argument("--write", action="store_true",
                         help=f"with {_REPORT}: also fill the tables of docs/performance.md")
-    parser.add_argument("--from", type=Path, dest="folder", metavar="FOLDER",
+    parser.add_argument("--from", type=Path, dest="directory", metavar="DIR",
                         help=f"with {_REPORT}: the numbers (default: build/bench)")
     parser.set_defaults(run=run)
 
@@ -83,8 +83,8 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
     output = BUILD / "bench"
     if arguments.name == _REPORT:
-        return _report(progress, arguments.folder or output, arguments.write)
-    if arguments.write or arguments.folder:
+        return _report(progress, arguments.directory or output, arguments.write)
+    if arguments.write or arguments.directory:
         raise DevError(f"bench: --write and --from are options of {_REPORT}")
     if arguments.against and arguments.name != "peer":
         raise DevError("bench: --against is an option of peer")
@@ -107,16 +107,16 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     return _report(progress, output, write=False)
 
 
-def _report(progress: Progress, folder: Path, write: bool) -> int:
+def _report(progress: Progress, directory: Path, write: bool) -> int:
     packages.ensure("base", "bench")
     results = importlib.import_module("tools.bench.results")
-    return int(results.show(progress, folder, write))
+    return int(results.show(progress, directory, write))
 
 
 def _calls(text: str) -> int:
     if not text.isdecimal() or int(text) < _FEWEST_CALLS:
         raise argparse.ArgumentTypeError(
-            f"'{text}' is no number of calls: at least {_FEWEST_CALLS}")
+            f"'{text}' is not a valid number of calls: at least {_FEWEST_CALLS}")
     return int(text)
 
 
@@ -138,5 +138,6 @@ def _megabytes(text: str) -> int:
 
 def _between(text: str, what: str, fewest: int, most: int) -> int:
     if not text.isdecimal() or not fewest <= int(text) <= most:
-        raise argparse.ArgumentTypeError(f"'{text}' is no number of {what}: {fewest} to {most}")
+        raise argparse.ArgumentTypeError(
+            f"'{text}' is not a valid number of {what}: {fewest} to {most}")
     return int(text)

@@ -34,7 +34,7 @@ _SIZE = "64Mi"
 # A run with few pods also has fewer claims at once.
 _CLAIMS_PER_POD = 5
 _AT_ONCE = 50
-# What still has to be written after the last change.
+# The time for the writes that follow the last change.
 _SETTLE_SECONDS = 30.0
 _IDLE_SECONDS, _SHORT_IDLE_SECONDS = 120, 20
 
@@ -66,7 +66,8 @@ def run(progress: Progress, output: Path, options: Options) -> int:
 
 
 class _Bench:
-    """`taken`: what has been measured of each driver. `pods`: the pods of a driver in both turns."""
+    """`taken` has the measurements of each driver. `pods` is the number of pods of a driver in both
+    turns together."""
 
     def __init__(self, stage: CsiStage, pods: int, progress: Progress) -> None:
         self.taken = {driver: Taken() for driver in (OURS, PEER)}
@@ -75,7 +76,7 @@ class _Bench:
         self._progress = progress
 
     def turn(self, driver: Driver, turn: int) -> None:
-        """The number `turn` of this driver, 0 or 1."""
+        """Measures the first (0) or the second (1) turn of this driver."""
         taken, last = self.taken[driver], turn == 1
         pods = (self._pods + 1) // 2
         label = f"{driver.label}, turn {turn + 1}"
@@ -95,7 +96,7 @@ class _Bench:
         return min(_AT_ONCE, _CLAIMS_PER_POD * self._pods)
 
     def _run_pods(self, taken: Taken, prefix: str, count: int) -> None:
-        """One pod after the other, each with a claim of its own. Of the first one nothing counts,
+        """Runs one pod after the other, each with its own claim. The first pod is not measured,
         because the provisioner may have just started."""
         with self._stage.watch() as watch:
             self._run_pod(watch, f"{prefix}-first")

@@ -19,9 +19,9 @@ IDLE = "idle driver"
 FIGURES = (CLAIM, AT_ONCE, MEMORY, IDLE)
 
 PROGRAMS = ("csi-controller", "lvmd-reconciler")
-"""Those of lvmd's driver that use the API, by their user agents."""
+"""The programs of lvmd's driver that use the API, by their user agents."""
 REGISTRAR = "driver-registrar.service"
-"""Stands for node-driver-registrar. lvmd registers itself."""
+"""Replaces node-driver-registrar. lvmd registers itself."""
 
 
 @dataclass
@@ -33,7 +33,7 @@ class Taken:
     at_once: list[tuple[int, float, float]] = field(default_factory=list)
     """The number of claims, and the seconds until all were bound, and until all were gone."""
     memory: list[dict[str, Memory]] = field(default_factory=list)
-    """That of each unit, after the work of each turn."""
+    """The memory of each unit, after the work of each turn."""
     idle: tuple[int, Mapping[str, Mapping[str, int]]] | None = None
     """The seconds, and the requests of each program in them."""
 
@@ -58,7 +58,7 @@ def _times(ours: Sequence[float], peer: Sequence[float]) -> dict[str, Any]:
 
 
 def _at_once(taken: Taken) -> dict[str, Any]:
-    """The first one."""
+    """The result of the first batch of claims."""
     count, bound, gone = taken.at_once[0]
     return {"count": count, "bound_s": round(bound, 2), "gone_s": round(gone, 2)}
 
@@ -78,7 +78,7 @@ def idle_requests(figure: Stored, program: str) -> int:
 
 
 def rows(stored: Stored) -> list[list[str]]:
-    """As figure_rows."""
+    """The rows of the table; see `figure_rows`."""
     return figure_rows(stored, _TOLD)
 
 

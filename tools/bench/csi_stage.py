@@ -27,7 +27,7 @@ _RECONCILER = f"system:serviceaccount:{daemon_pod.NAMESPACE}:{daemon_pod.ACCOUNT
 class Driver:
     label: str
     units: tuple[str, ...]
-    """Its parts on a node."""
+    """The driver's units on a node."""
 
 
 OURS = Driver("lvmd", ("lvmd.service", reconciler_unit.UNIT))
@@ -51,7 +51,7 @@ class CsiStage(SwapStage):
         return self.nodes[0].machine
 
     def become(self, driver: Driver) -> None:
-        """No effect if it is the driver."""
+        """Swaps to this driver. Idempotent."""
         if driver is OURS:
             self.become_lvmd()
         else:
@@ -64,7 +64,7 @@ class CsiStage(SwapStage):
         return ClaimWatch(self.plane)
 
     def memory(self, driver: Driver) -> dict[str, Memory]:
-        """Of each of its units."""
+        """The memory of each unit of the driver."""
         return {unit: stage.memory_of(self.machine, unit) for unit in driver.units}
 
     def audited_bytes(self) -> int:

@@ -1,5 +1,5 @@
-"""Draws the SVG plots of the numbers in a folder: `python3 -m
-tools.bench.drawing FOLDER`. Only this module needs matplotlib. It is a separate program, because
+"""Draws the SVG plots of the numbers in a directory: `python3 -m
+tools.bench.drawing DIRECTORY`. Only this module needs matplotlib. It is a separate program, because
 Debian's matplotlib works only with Debian's Python."""
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ _COLORS = ("#0b6e99", "#d98e04", "#b4b8bd")
 _BAR_WIDTH = 0.4
 
 
-def main(folder: Path) -> None:
+def main(directory: Path) -> None:
     """Draws the plots for which there are numbers, and prints the path of each."""
     matplotlib.use("Agg")
     matplotlib.rcParams.update({"font.size": 10, "axes.spines.top": False,
                                 "axes.spines.right": False, "axes.axisbelow": True,
                                 # The same numbers give the same file.
                                 "svg.fonttype": "none", "svg.hashsalt": "lvmd"})
-    peer, load = stored.read(folder, "peer"), stored.read(folder, "load")
+    peer, load = stored.read(directory, "peer"), stored.read(directory, "load")
     if peer:
-        _save(_latency(plots.bars(peer)), folder / "latency.svg")
+        _save(_latency(plots.bars(peer)), directory / "latency.svg")
     if load and load_report.CALLS in load:
-        _save(_memory(plots.memory(load)), folder / "memory.svg")
+        _save(_memory(plots.memory(load)), directory / "memory.svg")
 
 
 def _latency(panels: list[plots.Bars]) -> Figure:

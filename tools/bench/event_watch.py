@@ -34,7 +34,7 @@ class EventWatch:
         self._take = take
         self._news = news
         self.ended = ""
-        """Why the watch has ended; empty before."""
+        """The reason why the watch has ended; empty while it runs."""
 
     def __enter__(self) -> EventWatch:
         try:
@@ -76,10 +76,9 @@ class EventWatch:
 def wait_for_all(news: threading.Condition, watches: Sequence[EventWatch],
                  moments: Callable[[], list[float | None]], tell: Callable[[str], None],
                  late: Callable[[int, int], str]) -> list[float]:
-    """The `moments`, when none is None. Calls `tell` with the number of those that are not. If no
-    further one is there for three minutes, raises BenchError with the text of `late` for the
-    position of the first one and the number of those that are None. Raises it also if a watch
-    ends."""
+    """Waits until none of `moments` is None, and returns them. Calls `tell` with the count so far.
+    Raises BenchError if a watch ends, or after three minutes without progress. In that case `late`
+    makes the message from the index of the first missing value and the number of missing values."""
     known = -1
     with news:
         while True:

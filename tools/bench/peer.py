@@ -42,7 +42,7 @@ def run(progress: Progress, output: Path, options: Options) -> int:
 
 
 def measure(machine: Machine, options: Options, progress: Progress, output: Path) -> None:
-    """The same in a running VM. TopoLVM's lvmd must be at /mnt/topolvm-lvmd."""
+    """Like `run`, in a running VM. TopoLVM's lvmd must be at /mnt/topolvm-lvmd."""
     for size in sorted(options.volumes):
         told = Run(f"./dev bench peer {replace(options, volumes=(size,)).words()}")
         with progress.step(f"making a volume group with {size} volumes"):
@@ -81,7 +81,7 @@ def _round(machine: Machine, calls: int, volumes: int, progress: Progress) -> re
                 programs.bench_client(machine, who.socket, lambda text: None, reads=reads)
             times[who].append(
                 programs.bench_client(machine, who.socket, tell, reads=reads, changes=changes))
-            # The memory after its growth counts.
+            # Measured after the calls, because memory use grows with work.
             memory[who] = max(memory[who], stage.memory(machine, who).pss_kb)
         left = stage.count_volumes(machine)
         if left != volumes:

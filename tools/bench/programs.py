@@ -12,7 +12,7 @@ from .samples import BenchError, Samples, parse_line
 
 Report = Callable[[str], None]
 
-FOLDER = "/usr/lib/lvmd/bench"
+DIRECTORY = "/usr/lib/lvmd/bench"
 # The limit of one run of a program. The longest takes a third of it on a quiet host without KVM.
 _LIMIT_SECONDS = 45 * 60
 
@@ -31,7 +31,7 @@ def create_volumes(machine: Machine, socket: str, count: int) -> None:
 
 
 def _run(machine: Machine, words: list[str], report: Report) -> Samples:
-    command = shlex.join([f"{FOLDER}/{words[0]}", *words[1:]])
+    command = shlex.join([f"{DIRECTORY}/{words[0]}", *words[1:]])
     unread = b""
 
     def take(data: bytes) -> None:

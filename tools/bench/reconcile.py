@@ -87,7 +87,7 @@ def _start_anew(stage: ReconcileStage) -> int:
 
 
 def _memory(stage: ReconcileStage, own: int, foreign: int, progress: Progress) -> dict[str, Any]:
-    """After the start and after work, because the memory after its growth counts."""
+    """Measures after the start and after work, because memory use grows with work."""
     samples = [stage.memory()]
     names = [f"work-{number:04}" for number in range(_WORK)]
     _create(stage, names, progress)

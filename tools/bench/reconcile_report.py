@@ -36,7 +36,7 @@ def restart(own: int, foreign: int, first_writes: Sequence[float]) -> dict[str, 
 
 
 def rows(stored: Stored) -> list[list[str]]:
-    """As figure_rows."""
+    """The rows of the table; see `figure_rows`."""
     return figure_rows(stored, _TOLD)
 
 

@@ -89,7 +89,7 @@ class ReconcileStage:
 
 @contextmanager
 def running(progress: Progress) -> Iterator[ReconcileStage]:
-    """In the context, all parts run. The logs of the API's programs are in the logs' folder."""
+    """In the context, all parts run. The logs of the API's programs are in the logs' directory."""
     workdir = paths.LOGS / "bench-kubernetes"
     shutil.rmtree(workdir, ignore_errors=True)
     with (bench_vm(progress) as machine,

@@ -19,17 +19,17 @@ from .samples import BenchError
 _PYTHON = "/usr/bin/python3"
 
 
-def show(progress: Progress, folder: Path, write: bool) -> int:
-    """Prints the judgement of the numbers in `folder` and draws the plots there. With `write`,
+def show(progress: Progress, directory: Path, write: bool) -> int:
+    """Prints the judgement of the numbers in `directory` and draws the plots there. With `write`,
     stores them with the documents and updates tables and plots. A goal that is not met is not an
     error."""
     try:
-        benches = _read(folder)
+        benches = _read(directory)
         if not any(benches):
-            raise BenchError(f"{folder} has no numbers of a measurement: run ./dev bench first")
-        _draw(progress, folder)
+            raise BenchError(f"{directory} has no numbers of a measurement: run ./dev bench first")
+        _draw(progress, directory)
         if write:
-            stored.keep(folder, ROOT / document.NUMBERS)
+            stored.keep(directory, ROOT / document.NUMBERS)
             _draw(progress, ROOT / document.NUMBERS)
             path = ROOT / document.DOCUMENT
             text = document.filled(path.read_text(encoding="utf-8"),
@@ -42,14 +42,14 @@ def show(progress: Progress, folder: Path, write: bool) -> int:
     return 0
 
 
-def _read(folder: Path) -> list[dict[str, Any] | None]:
-    return [stored.read(folder, name) for name in stored.NAMES]
+def _read(directory: Path) -> list[dict[str, Any] | None]:
+    return [stored.read(directory, name) for name in stored.NAMES]
 
 
-def _draw(progress: Progress, folder: Path) -> None:
+def _draw(progress: Progress, directory: Path) -> None:
     with progress.step("drawing the plots"):
         done = subprocess.run(
-            [_PYTHON, "-m", "tools.bench.drawing", str(folder.resolve())], cwd=ROOT,
+            [_PYTHON, "-m", "tools.bench.drawing", str(directory.resolve())], cwd=ROOT,
             env=process.environment(), check=False, capture_output=True, text=True)
     if done.returncode != 0:
         raise DevError(f"the plots could not be drawn:\n{done.stderr}")

@@ -11,7 +11,7 @@ from tools.testbed.vm import Machine
 
 from .samples import BenchError
 
-# A unit is at rest if it has used less than a fiftieth of one processor for this time. lvmd needs
+# A unit is idle if it has used less than 2 % of one CPU for this time. lvmd needs
 # more memory while it works, for example while it asks LVM which pools dmeventd monitors.
 _REST_SECONDS = 3
 _LONGEST_WORK_SECONDS = 120
@@ -34,7 +34,7 @@ device-classes:
     spare-gb: 0
     thin-pool: {{name: pool0, overprovision-ratio: 100.0}}
 """
-# When the unit is at rest, a line for each of its processes: PSS and private dirty memory in kB.
+# When the unit is idle, a line for each of its processes: PSS and private dirty memory in kB.
 _MEMORY = """
 set -eo pipefail
 group=$(systemctl show --value --property ControlGroup {unit})
@@ -189,12 +189,13 @@ class Memory:
 
 
 def memory(machine: Machine, daemon: Daemon) -> Memory:
-    """The memory of the running daemon at rest."""
+    """The memory of the running daemon when it is idle."""
     return memory_of(machine, daemon.unit)
 
 
 def memory_of(machine: Machine, unit: str) -> Memory:
-    """The memory of a running unit at rest. Raises an error if it works on for two minutes."""
+    """The memory of a running unit when it is idle. Raises an error if it stays busy for two
+    minutes."""
     script = _MEMORY.format(unit=unit, rest=_REST_SECONDS, limit=_LONGEST_WORK_SECONDS)
     lines = machine.run(script, timeout=_SLOW_SECONDS, check=True).output.splitlines()
     if not lines:

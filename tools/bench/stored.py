@@ -1,4 +1,4 @@
-"""The numbers that the benches write into a folder, and those from which docs/performance.md is
+"""The numbers that the benches write into a directory, and those from which docs/performance.md is
 made."""
 
 from __future__ import annotations
@@ -13,30 +13,30 @@ from .samples import BenchError
 NAMES = ("peer", "load", "reconcile", "csi", "transfer")
 
 
-def files(folder: Path, name: str) -> list[Path]:
+def files(directory: Path, name: str) -> list[Path]:
     """The files of a bench that has run: NAME.json, or NAME-VOLUMES.json for each number of volumes
     in the group, in ascending order."""
     form = re.compile(rf"{name}(?:-(\d+))?\.json")
-    found = {int(match[1] or 0): path for path in folder.glob("*.json")
+    found = {int(match[1] or 0): path for path in directory.glob("*.json")
              if (match := form.fullmatch(path.name))}
     return [found[volumes] for volumes in sorted(found)]
 
 
-def keep(folder: Path, kept: Path) -> None:
-    """The files in `folder` replace those of the same name in `kept`. Benches take hours, and need
-    not run on the same day or host."""
+def keep(directory: Path, kept: Path) -> None:
+    """The files in `directory` replace those of the same name in `kept`. Benches take hours, and
+    need not run on the same day or host."""
     kept.mkdir(exist_ok=True)
     for name in NAMES:
-        for path in files(folder, name):
+        for path in files(directory, name):
             _content(path)
             (kept / path.name).write_bytes(path.read_bytes())
 
 
-def read(folder: Path, name: str) -> dict[str, Any] | None:
+def read(directory: Path, name: str) -> dict[str, Any] | None:
     """The contents of `files` in one: `runs` has the description of each run, and lists are joined.
     None if that bench has not run."""
     joined: dict[str, Any] = {}
-    for path in files(folder, name):
+    for path in files(directory, name):
         content = _content(path)
         joined.setdefault("runs", []).append(content.pop("run"))
         for key, value in content.items():

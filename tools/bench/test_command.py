@@ -29,8 +29,8 @@ class Sigterm(unittest.TestCase):
             os.kill(os.getpid(), signal.SIGTERM)
             return 0
 
-        with (tempfile.TemporaryDirectory() as folder,
-              mock.patch.object(command, "BUILD", Path(folder)),
+        with (tempfile.TemporaryDirectory() as directory,
+              mock.patch.object(command, "BUILD", Path(directory)),
               mock.patch.object(command.packages, "ensure"),
               mock.patch.object(command.importlib, "import_module",
                                 return_value=mock.Mock(run=measure)),

@@ -19,12 +19,13 @@ _MEASUREMENTS = ("peer", "load", "reconcile", "csi", "transfer")
 class Everything(unittest.TestCase):
     def run_with(self, **results: object) -> tuple[int, list[str]]:
         """The exit code and the measurements that ran. A result that is an exception is raised."""
-        with tempfile.TemporaryDirectory() as folder, mock.patch.multiple(
+        with tempfile.TemporaryDirectory() as directory, mock.patch.multiple(
                 everything,
                 **{name: mock.Mock(__name__=f"bench.{name}") for name in _MEASUREMENTS}):
             for name in _MEASUREMENTS:
                 getattr(everything, name).run.side_effect = [results.get(name, 0)]
-            code = everything.run(mock.Mock(spec=Progress), Path(folder), mock.Mock(spec=Options))
+            code = everything.run(mock.Mock(spec=Progress), Path(directory),
+                                  mock.Mock(spec=Options))
             ran = [name for name in _MEASUREMENTS if getattr(everything, name).run.called]
         return code, ran
 

@@ -65,8 +65,8 @@ class Stored(unittest.TestCase):
                     stored.read(Path(name), "load")
 
 
-def write(folder: str, name: str, content: Any) -> None:
-    (Path(folder) / name).write_text(json.dumps(content))
+def write(directory: str, name: str, content: Any) -> None:
+    (Path(directory) / name).write_text(json.dumps(content))
 
 
 BLOCKS = ("runs", "targets", "calls", "load", "reconcile", "csi", "transfer")

@@ -1,4 +1,4 @@
-"""`./dev bench transfer`: backup and restore with lvmd, beside restic by hand."""
+"""`./dev bench transfer`: backup and restore with lvmd, compared with restic alone."""
 
 from __future__ import annotations
 

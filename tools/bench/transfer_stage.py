@@ -1,5 +1,5 @@
 """The test bed of backups: a thin volume with a tree and two snapshots of it, one before and one
-after a change, blank volumes for restores, and repositories in a folder of another disk."""
+after a change, blank volumes for restores, and repositories in a directory of another disk."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ import os, sys
 root, size, files = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 each = size // files
 for number in range(files):
-    folder = f"{root}/{number % 100}"
-    os.makedirs(folder, exist_ok=True)
-    with open(f"{folder}/{number}", "wb") as file:
+    directory = f"{root}/{number % 100}"
+    os.makedirs(directory, exist_ok=True)
+    with open(f"{directory}/{number}", "wb") as file:
         left = each
         while left:
             left -= file.write(os.urandom(min(left, 1 << 20)))
@@ -67,7 +67,7 @@ class TransferStage:
         return round(int(said.split()[-1]) / 1e9, 3)
 
     def make_source(self, size: int, files: int) -> None:
-        """The tree, and the snapshots `first` and `second`, which differ in a hundredth."""
+        """The tree, and the snapshots `first` and `second`, which differ in 1 % of the data."""
         self.shell(f"lvcreate -q -y -V {_VOLUME_BYTES}b -n source --thinpool vg0/pool0 && "
                    "mkfs.ext4 -q /dev/vg0/source && mount /dev/vg0/source /run/bench/source")
         for script, name in ((_WRITE, "first"), (_CHANGE, "second")):
@@ -95,7 +95,7 @@ def _plain(repository: str) -> str:
 
 
 class PlainRestic:
-    """restic by hand, with the mounted snapshot."""
+    """Runs restic directly on the mounted snapshot."""
 
     def __init__(self, stage: TransferStage, turn: int) -> None:
         self._stage = stage
@@ -122,7 +122,8 @@ class PlainRestic:
 
 
 class Transfers:
-    """The same through TransferService: from before Start until the end of Watch."""
+    """Runs the same transfers through TransferService. The time is from before Start until the end
+    of Watch."""
 
     def __init__(self, stage: TransferStage, turn: int) -> None:
         self._stage = stage

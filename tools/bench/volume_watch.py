@@ -33,13 +33,14 @@ class VolumeWatch:
 
     def wait(self, names: Sequence[str], moment: Callable[[Sighting], float | None],
              tell: Callable[[str], None]) -> list[float]:
-        """The `moment` of each of these objects, when all have it. Calls `tell` with the number of
-        those that have it. Raises BenchError if no further object gets it for three minutes."""
+        """Waits until all these objects have reached the state `moment`, and returns the time of
+        each. Calls `tell` with the count so far. Raises BenchError after three minutes without
+        progress."""
         return wait_for_all(self._news, [self._watch],
                             lambda: [moment(self._sightings.of(name)) for name in names], tell,
                             lambda first, lacking: self._late(names[first], lacking))
 
     def _late(self, name: str, lacking: int) -> str:
         message = self._sightings.of(name).message or "nothing"
-        return (f"for {SILENT_SECONDS:.0f} s none of {lacking} LogicalVolumes came so far; the "
-                f"status of {name} says {message}")
+        return (f"for {SILENT_SECONDS:.0f} s none of {lacking} LogicalVolumes reached the state; "
+                f"the status of {name} says {message}")

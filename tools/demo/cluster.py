@@ -1,5 +1,5 @@
-"""The story of `./dev demo cluster`, told with kubectl: a claim becomes a volume in a pod, and what
-becomes of both. Runs as a program of its own, after `./dev` has made everything that it needs."""
+"""`./dev demo cluster` shows with kubectl the life of a claim, its volume and its pod. It runs as a
+separate program, after `./dev` has built what it needs."""
 
 from __future__ import annotations
 

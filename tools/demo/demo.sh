@@ -115,14 +115,14 @@ say "A volume group with a thin pool, and lvmd for it"
 make_volume_group
 start_lvmd
 
-say "The reconciler, on a folder of manifests"
+say "The reconciler, on a directory of manifests"
 printf '\033[36m$ %s\033[0m\n' "lvmd-reconciler --store=directory --manifests=$manifests &"
 "$reconciler" --store=directory --manifests="$manifests" --state-dir="$state" --delete-after=2s \
   --lvmd-socket="$socket" >"$work/reconciler.log" 2>&1 &
 reconciler_pid=$!
-until_true "the folder's marker" test -e "$manifests/.lvmd-reconciler"
+until_true "the directory's marker" test -e "$manifests/.lvmd-reconciler"
 
-say "A manifest in the folder requests a volume of 100 MiB"
+say "A manifest in the directory requests a volume of 100 MiB"
 manifest 100Mi >"$work/new" && mv "$work/new" "$manifests/demo.yaml"
 run cat "$manifests/demo.yaml"
 until_true "the volume's status" status_has volumeID

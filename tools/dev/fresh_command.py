@@ -160,7 +160,7 @@ def _run_inside(root: Path, commit: str, command: list[str]) -> int:
 
 
 def _remove(work: Path) -> None:
-    """Deletes the folder. Refuses while something is mounted in it."""
+    """Deletes the directory. Refuses while something is mounted in it."""
     mounts = Path("/proc/self/mountinfo").read_text(encoding="utf-8")
     if any(line.split()[4].startswith(f"{work}/") for line in mounts.splitlines()):
         raise DevError(f"something is still mounted below {work}: unmount it, then delete it")

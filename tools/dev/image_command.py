@@ -22,7 +22,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "and no root.",
     )
     parser.add_argument("--output", type=Path, metavar="DIR", default=BUILD / "image",
-                        help="the folder for the images; default: build/image")
+                        help="the directory for the images; default: build/image")
     parser.set_defaults(run=run)
 
 

@@ -47,7 +47,7 @@ class Result:
 
 
 def case_name(node_id: str) -> str:
-    """`module.Class.method` of a Python case, without folders; the name of a Catch2 or fuzz
+    """`module.Class.method` of a Python case, without directories; the name of a Catch2 or fuzz
     case."""
     path, _, rest = node_id.partition("::")
     return f"{Path(path).stem}.{rest.replace('::', '.')}" if path.endswith(".py") else rest

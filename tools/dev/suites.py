@@ -26,7 +26,7 @@ class Part:
     """The time limit of its cases, without compilation."""
     groups: tuple[str, ...] = ()
     """Package groups of `./dev setup`. With `build`, the project is first built and installed into
-    a folder; with `vm`, so are the other programs of the VM."""
+    a directory; with `vm`, so are the other programs of the VM."""
     needs: tuple[str, ...] = ()
     """Go programs that the cases use."""
     program: str = ""

@@ -48,15 +48,16 @@ class ProgramTest(unittest.TestCase):
                     before: str = "") -> dict[str, str]:
         """The problem of each case."""
         BUILD.mkdir(exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=BUILD) as folder:
-            program, junit = Path(folder) / "program", Path(folder) / "junit.xml"
+        with tempfile.TemporaryDirectory(dir=BUILD) as directory:
+            program, junit = Path(directory) / "program", Path(directory) / "junit.xml"
             program.write_text(
                 '#!/bin/bash\n[[ $1 != --list* ]] || { printf "good\\nbad\\nlast, [one]\\n"; exit 3; }\n'
-                f"cat >{folder}/names\n{before}\necho '{report}' >\"${{@: -1}}\"\nexit {exit_code}\n")
+                f"cat >{directory}/names\n{before}\necho '{report}' >\"${{@: -1}}\"\n"
+                f"exit {exit_code}\n")
             program.chmod(program.stat().st_mode | stat.S_IXUSR)
             subprocess.run([sys.executable, "-m", "pytest", f"--junit-xml={junit}", *options, program],
                            cwd=ROOT, capture_output=True, check=False)
-            self.names = (Path(folder) / "names").read_text()
+            self.names = (Path(directory) / "names").read_text()
             return {case.name: case.problem for case in read_junit(junit)}
 
     def test_a_report_that_breaks_off_between_cases_is_a_failure(self) -> None:

@@ -39,7 +39,7 @@ class VariablesTest(unittest.TestCase):
             "HOME": "/there.crt",
             "GOPATH": "/there.crt",
         }
-        with tempfile.TemporaryDirectory() as folder:
-            (Path(folder) / "there.crt").touch()
-            chosen = variables(host, Path(folder))
+        with tempfile.TemporaryDirectory() as directory:
+            (Path(directory) / "there.crt").touch()
+            chosen = variables(host, Path(directory))
         self.assertEqual(set(chosen), {"https_proxy", "NO_PROXY", "GOPROXY", "SSL_CERT_FILE"})

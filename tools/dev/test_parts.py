@@ -86,8 +86,8 @@ class PytestCase(unittest.TestCase):
 
     def run_part(self, text: str, **fields: object) -> Result:
         BUILD.mkdir(exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=BUILD) as folder:
-            file = Path(folder) / "test_example.py"
+        with tempfile.TemporaryDirectory(dir=BUILD) as directory:
+            file = Path(directory) / "test_example.py"
             file.write_text(text)
             runner = parts.Runner(_Quiet())
             part = Part("parts-example", (str(file.relative_to(ROOT)),), **fields)  # type: ignore[arg-type]

@@ -29,7 +29,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "argument is run by bash, several are run without a shell. Its output goes to stdout.",
     )
     action.add_argument("--share", type=Path, metavar="DIR",
-                        help="a folder of the host, readable in the VM at /mnt")
+                        help="a directory of the host, readable in the VM at /mnt")
     action.add_argument("command", nargs=argparse.REMAINDER, metavar="COMMAND…")
     action.set_defaults(run=run)
 
@@ -46,7 +46,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         raise DevError("vm run needs a command, for example: ./dev vm run -- lvs")
     share = arguments.share
     if share is not None and not share.is_dir():
-        raise DevError(f"vm run: --share {share} is not a folder")
+        raise DevError(f"vm run: --share {share} is not a directory")
     with installed_vm(progress, share.resolve() if share else None) as machine:
         progress(f"in the VM: {shlex.join(command)}")
         done = machine.run(command[0] if len(command) == 1 else command, timeout=None,

@@ -34,8 +34,8 @@ class Image:
 def build_image(installed: Path, program: str, output: Path,
                 linked_in: Sequence[str] = _COMPILED_IN) -> Image:
     """Makes the image of `program`, one of PROGRAMS, from `installed` (made by `meson install
-    --destdir` for this host) in the folder `output`, and its list of contents. Raises ImageError.
-    `linked_in`: the Debian packages whose code is part of the program.
+    --destdir` for this host) in the directory `output`, and its list of contents. Raises
+    ImageError. `linked_in` are the Debian packages whose code is part of the program.
 
     The same program and the same Debian packages give the same bytes.
     """
@@ -45,7 +45,7 @@ def build_image(installed: Path, program: str, output: Path,
     tree = contents(executable, path)
     if tree.size > MAX_BYTES:
         raise ImageError(f"the image of {program} has {tree.size} bytes of files; "
-                         f"at most {MAX_BYTES} are wanted")
+                         f"the limit is {MAX_BYTES}")
     time = _time()
     architecture = debian.described("libc6").architecture
     name = f"localhost/{program}:{version}"
@@ -77,8 +77,8 @@ def contents(program: Path, path: str) -> Tree:
     tree.add(path, File(program.read_bytes(), 0o755))
     for library, package in debian.owners(libraries.needed(program)).items():
         # By the requested name, without the links to it. The linker's path is fixed.
-        folder = "" if library.parent == Path("/lib64") else "/usr"
-        tree.add(folder + str(library).removeprefix("/usr"),
+        directory = "" if library.parent == Path("/lib64") else "/usr"
+        tree.add(directory + str(library).removeprefix("/usr"),
                  File(library.read_bytes(), 0o755, package))
     tree.add(_CERTIFICATES, File(_certificates(), 0o644, "ca-certificates"))
     for file in sorted(_OWN_FILES.iterdir()):

@@ -24,7 +24,7 @@ class Package:
 
 def owners(paths: Sequence[Path]) -> dict[Path, str]:
     """The packages of files. Raises ImageError if a file belongs to no package."""
-    # Packages use /lib or /usr/lib, which are the same folder.
+    # Packages use /lib or /usr/lib, which are the same directory.
     names = {path: (str(path.resolve()), str(path.resolve()).removeprefix("/usr")) for path in paths}
     # Not all of these files exist, which is an error for dpkg-query.
     listed = _done(["dpkg-query", "--search", *(name for both in names.values() for name in both)])
@@ -36,7 +36,8 @@ def owners(paths: Sequence[Path]) -> dict[Path, str]:
     for path, both in names.items():
         package = found.get(both[0]) or found.get(both[1])
         if package is None:
-            raise ImageError(f"no Debian package has {path}, and all in the image has to be from one")
+            raise ImageError(
+                f"no Debian package has {path}, but every file of the image must come from one")
         owned[path] = package
     return owned
 

@@ -16,7 +16,7 @@ def needed(program: Path) -> list[Path]:
     ImageError if one is missing."""
     listed = run(["ldd", program])
     if listed is None:
-        raise ImageError(f"{program} is no dynamically linked program of this host")
+        raise ImageError(f"{program} is not a dynamically linked program of this host")
     return parse(listed, str(program))
 
 
@@ -30,5 +30,5 @@ def parse(listed: str, program: str) -> list[Path]:
         if match:
             found.append(Path(match["path"]))
         elif "linux-vdso" not in line:
-            raise ImageError(f"ldd {program} said what is not understood: {line.strip()}")
+            raise ImageError(f"unexpected output of ldd {program}: {line.strip()}")
     return found

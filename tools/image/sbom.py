@@ -17,8 +17,8 @@ _UNKNOWN = "NOASSERTION"
 
 def document(name: str, version: str, digest: str, time: int, tree: Tree,
              packages: Sequence[Package], compiled_in: Sequence[Package]) -> str:
-    """`packages`: the packages of the files in `tree`. `compiled_in`: those whose headers became
-    part of the program. `digest`: that of the image's manifest, which makes the document's name
+    """`packages` own the files in `tree`. `compiled_in` are the packages whose headers became part
+    of the program. `digest` is the digest of the image's manifest, which makes the document's name
     unique."""
     root = "SPDXRef-image"
     relations = [relation("SPDXRef-DOCUMENT", "DESCRIBES", root)]

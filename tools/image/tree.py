@@ -33,11 +33,11 @@ class Tree:
         return sum(len(file.content) for file in self.files.values())
 
     def tar(self, time: int) -> bytes:
-        """A layer: folders and files in the order of their names, with `time` and without owner
+        """A layer: directories and files in the order of their names, with `time` and without owner
         names. The same tree always gives the same bytes."""
         output = io.BytesIO()
         with tarfile.open(fileobj=output, mode="w", format=tarfile.USTAR_FORMAT) as archive:
-            for path in sorted({*self.files, *self._folders()}):
+            for path in sorted({*self.files, *self._directories()}):
                 entry = tarfile.TarInfo(path.lstrip("/"))
                 entry.mtime = time
                 file = self.files.get(path)
@@ -49,9 +49,9 @@ class Tree:
                     archive.addfile(entry, io.BytesIO(file.content))
         return output.getvalue()
 
-    def _folders(self) -> set[str]:
-        return {str(folder) for path in self.files for folder in PurePosixPath(path).parents
-                if str(folder) != "/"}
+    def _directories(self) -> set[str]:
+        return {str(directory) for path in self.files for directory in PurePosixPath(path).parents
+                if str(directory) != "/"}
 
 
 def compressed(data: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""The code of others that the packages contain: its licences, and its list in SPDX."""
+"""The third-party code in the packages: its licences, and its list in SPDX."""
 
 from __future__ import annotations
 

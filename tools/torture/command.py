@@ -1,4 +1,4 @@
-"""`./dev torture`: random requests beside faults, in the test VM."""
+"""`./dev torture`: sends random requests while it injects faults, in the test VM."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                       for name, fault in torture.ALL.items())
     parser = commands.add_parser(
         "torture",
-        help="random requests beside faults, in the test VM; nothing may be lost",
+        help="send random requests and inject faults in the test VM; nothing may be lost",
         description=textwrap.fill(
             "Runs rounds: a client creates, writes, snapshots, grows and removes volumes, "
-            "beside one kind of fault; then the actual state must agree with the responses. Prints the "
-            "effects of each kind of fault. The exit code is 0 only if nothing was lost, leaked, wrong "
-            "or stuck."),
+            "while one kind of fault is injected. Then the actual state must agree with the "
+            "responses. Prints the effects of each kind of fault. The exit code is 0 only if "
+            "nothing was lost, leaked, wrong or stuck."),
         formatter_class=argparse.RawDescriptionHelpFormatter,
         epilog=f"faults:\n{kinds}",
     )

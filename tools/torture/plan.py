@@ -33,7 +33,7 @@ class _Planned:
 
 
 class Planner:
-    """Names and births differ from all earlier ones, except names that are free again."""
+    """Names and creation IDs differ from all earlier ones, except names that are free again."""
 
     def __init__(self, seed: str) -> None:
         self._seed = seed

@@ -1,4 +1,4 @@
-"""One round: requests beside one kind of fault, and then the comparison of states."""
+"""One round: requests while one kind of fault is injected, and then the comparison of states."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ _BETWEEN_LOOKS_SECONDS = 2
 
 class Round:
     def __init__(self, stage: Stage, model: Model, planner: Planner, tally: Tally,
-                 folder: Path) -> None:
-        """Writes a file into `folder` for each round with findings."""
-        self._folder = folder
+                 directory: Path) -> None:
+        """Writes a file into `directory` for each round with findings."""
+        self._directory = directory
         self._stage = stage
         self._model = model
         self._planner = planner
@@ -89,8 +89,8 @@ class Round:
 
     def _write_evidence(self, number: int, since: int) -> None:
         evidence = self._stage.evidence(number, since)
-        self._folder.mkdir(parents=True, exist_ok=True)
-        (self._folder / f"round-{number}.log").write_text(evidence, encoding="utf-8")
+        self._directory.mkdir(parents=True, exist_ok=True)
+        (self._directory / f"round-{number}.log").write_text(evidence, encoding="utf-8")
 
     def _inject(self, number: int, fault: Fault,
                 chance: random.Random) -> list[tuple[int, int]]:
@@ -138,7 +138,7 @@ class Round:
             agreement.adopt(self._model, facts)
         present = self._model.present()
         for volume in present:
-            # Drops the slots that only a refused growth would have made possible.
+            # Drops the slots that only a refused expansion would have made possible.
             volume.slots = {offset: blocks for offset, blocks in volume.slots.items()
                             if offset + EXTENT // 64 <= max(volume.sizes)}
         for (name, offset), read in self._stage.read(present).items():

@@ -20,7 +20,7 @@ _SLOW_SECONDS = 300
 _BOOT_SECONDS = 120
 _STOP_FILE = "/run/torture-stop"
 # On a separate disk, so that no fault of the system under test can lose it.
-_FOLDER = "/torture"
+_DIRECTORY = "/torture"
 # Requests that wait for space in a full pool fail after 5 s, not after a minute.
 _NO_SPACE = "modprobe dm_thin_pool\necho 5 >/sys/module/dm_thin_pool/parameters/no_space_timeout\n"
 _CLIENT = "/usr/lib/lvmd/tests/torture-client"
@@ -44,11 +44,11 @@ _WAIT = "x-systemd.device-timeout=900"
 _PREPARE = f"""
 set -e
 mkfs.ext4 -q -F /dev/vdf 64M && mkfs.ext4 -q -F /dev/vdg 512M
-mkdir -p {_FOLDER} /var/lib/lvmd /etc/topolvm
+mkdir -p {_DIRECTORY} /var/lib/lvmd /etc/topolvm
 chmod 700 /var/lib/lvmd
-printf '/dev/vdf /var/lib/lvmd ext4 {_WAIT} 0 0\\n/dev/vdg {_FOLDER} ext4 {_WAIT} 0 0\\n' >>/etc/fstab
+printf '/dev/vdf /var/lib/lvmd ext4 {_WAIT} 0 0\\n/dev/vdg {_DIRECTORY} ext4 {_WAIT} 0 0\\n' >>/etc/fstab
 systemctl daemon-reload
-mount /var/lib/lvmd && mount {_FOLDER}
+mount /var/lib/lvmd && mount {_DIRECTORY}
 chmod +x {_DEVICES_PATH}
 systemctl -q enable --now torture-devices.service
 udevadm settle
@@ -131,15 +131,16 @@ class Stage:
                 if len(words) == 2 and f"{words[1]} ".startswith(prefix)]
 
     def await_health(self, seconds: int) -> str:
-        """"" when everything is SERVING; the output of `lvmd health` if that takes too long."""
+        """Returns "" when everything is SERVING, or the output of `lvmd health` if that takes too
+        long."""
         done = self.machine.run(
             f"while test $SECONDS -lt {seconds}; do timeout 15 lvmd health >/tmp/torture-health 2>&1 "
             "&& exit 0; sleep 0.5; done; cat /tmp/torture-health; exit 1", timeout=seconds * 2 + 60)
         return "" if done.exit_code == 0 else done.output.strip()
 
     def await_erasures(self, seconds: int) -> str:
-        """"" when the space of all removed volumes is free; the output of `lvmd health` if that
-        takes too long."""
+        """Returns "" when the space of all removed volumes is free, or the output of `lvmd health`
+        if that takes too long."""
         done = self.machine.run(
             f"while test $SECONDS -lt {seconds}; do said=$(timeout 15 lvmd health 2>&1) && "
             "[[ $said != *'is erasing'* ]] && "
@@ -148,20 +149,20 @@ class Stage:
         return "" if done.exit_code == 0 else done.output.strip()
 
     def start_client(self, number: int, plan: list[Operation], patience: int) -> None:
-        self.machine.write_file(f"{_FOLDER}/plan-{number}", lines(plan))
-        self.shell(f"rm -f {_STOP_FILE}; sync -f {_FOLDER}")
+        self.machine.write_file(f"{_DIRECTORY}/plan-{number}", lines(plan))
+        self.shell(f"rm -f {_STOP_FILE}; sync -f {_DIRECTORY}")
         self.resume_client(number, patience)
 
     def resume_client(self, number: int, patience: int) -> None:
         groups = " ".join(f"--group {group}" for group in GROUPS)
         self.shell(f"systemctl reset-failed torture-client 2>/dev/null; "
                    f"systemd-run -q --collect --unit=torture-client {_CLIENT} run "
-                   f"--plan {_FOLDER}/plan-{number} --journal {_FOLDER}/journal-{number} "
+                   f"--plan {_DIRECTORY}/plan-{number} --journal {_DIRECTORY}/journal-{number} "
                    f"--stop-file {_STOP_FILE} --patience {patience} {groups}")
 
     def await_entries(self, number: int, entries: int, seconds: int) -> None:
         """Waits until the client's journal has this number of new entries, or the time is over."""
-        journal = f"{_FOLDER}/journal-{number}"
+        journal = f"{_DIRECTORY}/journal-{number}"
         self.shell(f"count() {{ cat {journal} 2>/dev/null | wc -l; }}; end=$(($(count) + {entries})); "
                    f"while test $SECONDS -lt {seconds}; do test $(count) -ge $end && exit 0; sleep 0.25; "
                    "done; exit 0")
@@ -179,7 +180,7 @@ class Stage:
         self.try_shell("systemctl kill -s KILL torture-client; sleep 1")
 
     def journal(self, number: int) -> list[Entry]:
-        text = self.machine.read_file(f"{_FOLDER}/journal-{number}").decode(errors="replace")
+        text = self.machine.read_file(f"{_DIRECTORY}/journal-{number}").decode(errors="replace")
         return [json.loads(line) for line in text.split("\n")[:-1]]
 
     def evidence(self, number: int, since: int) -> str:
@@ -188,7 +189,7 @@ class Stage:
         return self.machine.run(
             f"journalctl --no-pager -o short-unix -u 'lvmd*' --since @{since // 1000}; "
             f"echo; journalctl --no-pager -o short-unix -k --since @{since // 1000}; "
-            f"echo; cat {_FOLDER}/journal-{number}; echo; date +%s; timeout 15 lvmd health; "
+            f"echo; cat {_DIRECTORY}/journal-{number}; echo; date +%s; timeout 15 lvmd health; "
             "systemctl list-jobs; systemctl status --no-pager -n 0 lvmd.service; uptime; "
             "udevadm control --ping --timeout=5; ls -l /run/udev/queue; "
             "ps -eo pid,ppid,stat,lstart,wchan:24,args | grep -v ' \\['; cat /proc/locks; ls -li /run/lock/lvm; "

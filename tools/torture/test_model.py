@@ -270,9 +270,9 @@ class Results(unittest.TestCase):
         tally.kinds["kill"] = Kind("by hand", injected=3)
         tally.kinds["kill"].said["NOT_SERVING why"] += 1
         tally.add(tally.kinds["kill"], "kill", 1, [Finding("lost", "x")])
-        with tempfile.TemporaryDirectory() as folder:
-            tally.write(Path(folder) / "new" / "result.json")
-            written = json.loads((Path(folder) / "new" / "result.json").read_text())
+        with tempfile.TemporaryDirectory() as directory:
+            tally.write(Path(directory) / "new" / "result.json")
+            written = json.loads((Path(directory) / "new" / "result.json").read_text())
         self.assertEqual(written["answers"], {"OK": 2})
         self.assertEqual(written["kinds"]["kill"]["said"], {"NOT_SERVING why": 1})
         self.assertEqual(written["findings"], [{"round": "1", "fault": "kill", "kind": "lost", "text": "x"}])

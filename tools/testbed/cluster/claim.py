@@ -1,4 +1,4 @@
-"""A claim, and what it becomes."""
+"""A claim with its PersistentVolume and its LogicalVolume."""
 
 from __future__ import annotations
 
@@ -55,8 +55,8 @@ class Claim:
         self._plane.kubectl("delete", "persistentvolumeclaim", self.name, "--timeout=90s")
 
     @staticmethod
-    def staging_folder(handle: str) -> str:
-        """kubelet's folder for the staging of the volume with this handle."""
+    def staging_directory(handle: str) -> str:
+        """kubelet's directory for the staging of the volume with this handle."""
         digest = hashlib.sha256(handle.encode()).hexdigest()
         return f"{_KUBELET}/plugins/kubernetes.io/csi/{DRIVER}/{digest}"
 

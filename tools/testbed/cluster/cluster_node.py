@@ -22,23 +22,22 @@ from .stages import save_journal
 _REGISTERED_SECONDS = 240.0
 _READY_SECONDS = 150
 UNITS = ("lvmd.service", "kubelet.service")
-"""Those whose logs a node shows."""
+"""The units whose logs `describe` shows by default."""
 
 
 class ClusterNode:
-    """`name`: that of its Node object, NODE or SECOND_NODE. `machine`: the VM with this build.
-    `node`: its volume group, and lvmd. `reconciler`: lvmd-reconciler in the VM. `is_on`: the VM
-    runs. Errors are KubeErrors and CommandFailed.
-    """
+    """`name` is the name of its Node object, NODE or SECOND_NODE. `machine` is the VM with this
+    build, `node` its volume group and lvmd, and `reconciler` lvmd-reconciler in the VM. `is_on` is
+    true while the VM runs. Methods raise KubeError and CommandFailed."""
 
     node: Node
 
     def __init__(self, plane: ControlPlane, name: str, progress: Callable[[str], None],
                  units: tuple[str, ...] = UNITS, flags: tuple[str, ...] = (),
                  logs: str = paths.SUITE) -> None:
-        """`units`: those whose logs `describe` shows. `flags`: additional ones of
-        lvmd-reconciler. `logs`: the name of the file with the VM's journal; that of another node
-        than NODE is added."""
+        """`describe` shows the logs of `units`. `flags` are additional flags of lvmd-reconciler.
+        `logs` names the file for the VM's journal; on a node other than NODE, the node's name is
+        appended."""
         self._plane = plane
         self.name = name
         self._progress = progress
@@ -63,7 +62,7 @@ class ClusterNode:
         self.is_on = True
 
     def start_kubelet(self) -> None:
-        """For the first time. kubelet makes the Node object."""
+        """Starts kubelet for the first time. kubelet creates the Node object."""
         self.machine.write_file("/etc/kubernetes/kubelet.conf",
                                 self._plane.kubelet_kubeconfig(self.name).encode(), mode=0o600)
         self.node.shell(
@@ -73,7 +72,7 @@ class ClusterNode:
             "systemctl enable --now kubelet.service")
 
     def start_reconciler(self) -> None:
-        """For the first time since the node's boot. The Node exists."""
+        """Starts lvmd-reconciler for the first time since the node's boot. The Node must exist."""
         self.reconciler.install(self._plane.url_for_guest, self._plane.ca,
                                 reconciler_token(self._plane, self.name), self.name)
         self.reconciler.set_flags(*self._flags)
@@ -93,15 +92,15 @@ class ClusterNode:
                             f"--timeout={_READY_SECONDS}s")
 
     def power_off(self) -> None:
-        """The power of the node fails. What the guest has written before is on its disks."""
+        """Cuts the power of the node, after the guest has flushed its writes to its disks."""
         self.node.shell("systemctl --quiet enable containerd.service lvmd.socket lvmd.service "
                         "lvmd-csi.socket && sync")
         self.is_on = False
         self.machine.power_off()
 
     def power_on(self) -> None:
-        """After `power_off`. Returns when kubelet and lvmd-reconciler run. No effect if the node is
-        on."""
+        """Boots the node after `power_off`. Returns when kubelet and lvmd-reconciler run. No effect
+        if the node is on."""
         if self.is_on:
             return
         self.machine.power_on()
@@ -112,7 +111,7 @@ class ClusterNode:
         self.wait_until_ready()
 
     def describe(self) -> str:
-        """For a failure: mounts of volumes, and the ends of all logs."""
+        """Returns the mounts of volumes and the end of each log, for a failure message."""
         if not self.is_on:
             return f"── the node {self.name} is off\n"
         mounts = self.node.run("grep kubernetes.io[/~]csi /proc/1/mountinfo")[1]
@@ -131,7 +130,7 @@ class ClusterNode:
             time.sleep(0.5)
 
     def _boot(self) -> str:
-        """The boot of the node that kubelet has reported."""
+        """The boot ID that kubelet has reported."""
         found = self._plane.read(f"/api/v1/nodes/{self.name}") or {}
         return str(found.get("status", {}).get("nodeInfo", {}).get("bootID", ""))
 

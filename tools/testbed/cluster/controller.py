@@ -19,7 +19,7 @@ from . import csi_controller
 
 _SERVE_SECONDS = 30.0
 _OURS = "csi-controller"
-# Flags of the Deployment that need a pod. There is one process of each program, so nobody is elected.
+# Flags of the Deployment that need a pod. Each program runs once, so it needs no leader election.
 _OF_A_POD = ("--leader-election", "--listen-address", "--capacity-ownerref-level")
 _FLAGS = {
     _OURS: ("--log-level=debug",),
@@ -28,14 +28,14 @@ _FLAGS = {
     "csi-resizer": ("--v=4",),
     "csi-snapshotter": ("--v=4",),
 }
-# One for the cluster. It calls no driver.
+# It runs once in a cluster, and calls no driver.
 _SNAPSHOT_CONTROLLER = "snapshot-controller"
 
 
 class Controller:
-    """What a pod of the Deployment csi-controller runs, with its flags and its rights, and
-    snapshot-controller, which has all rights: processes of this host, from `__enter__` to
-    `__exit__`. `token`: that of the account.
+    """Runs the containers of the Deployment csi-controller as processes of this host, from
+    `__enter__` to `__exit__`. They have the Deployment's flags, and use `token` of its service
+    account. Also runs snapshot-controller, with all rights.
 
     Their output is in `workdir`. Raises KubeError. A subclass for another driver has its own
     `namespace`, `find_programs` and `start`.
@@ -53,14 +53,14 @@ class Controller:
         self._containers: list[dict[str, Any]] = []
         self._programs: dict[str, Path] = {}
         self._processes: list[ServerProcess] = []
-        self._folder = Path()
+        self._directory = Path()
         self.socket = Path()
 
     def __enter__(self) -> Controller:
         self._programs = self.find_programs()
         # The path of a Unix socket must be short.
-        self._folder = Path(tempfile.mkdtemp(prefix="lvmd-csi-"))
-        self.socket = self._folder / "csi.sock"
+        self._directory = Path(tempfile.mkdtemp(prefix="lvmd-csi-"))
+        self.socket = self._directory / "csi.sock"
         try:
             self.start()
         except BaseException:
@@ -96,8 +96,8 @@ class Controller:
             self._processes.pop().stop()
 
     def restart(self) -> None:
-        """All processes: a sidecar ends when it loses its driver, and kubelet would start it
-        again."""
+        """Restarts all processes, because a sidecar exits when it loses its driver, and kubelet
+        would start it again."""
         self.stop()
         self.start()
 
@@ -108,13 +108,13 @@ class Controller:
         self.start()
 
     def describe(self) -> str:
-        """For a failure: which processes have ended, and the end of each log."""
+        """Returns which processes have exited and the end of each log, for a failure message."""
         return "\n".join(f"── {process.name}{_end_of(process)}\n{process.log_end()}"
                          for process in self._processes)
 
     def _close(self) -> None:
         self.stop()
-        shutil.rmtree(self._folder)
+        shutil.rmtree(self._directory)
 
     def _wait_for_socket(self, process: ServerProcess) -> None:
         deadline = time.monotonic() + _SERVE_SECONDS
@@ -127,8 +127,8 @@ class Controller:
 
     def run(self, name: str, arguments: list[str],
             environment: Mapping[str, str] | None = None) -> None:
-        """Starts a program. Returns when the driver's socket is there, which the first one
-        makes."""
+        """Starts a program. Returns when the driver's socket exists. The first program creates
+        it."""
         process = ServerProcess(self._programs[name], arguments, self._workdir / f"{name}.log",
                                 {"NAMESPACE": self.namespace, **(environment or {})})
         self._processes.append(process)

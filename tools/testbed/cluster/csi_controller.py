@@ -26,7 +26,7 @@ _IN_FORCE_SECONDS = 60.0
 
 def install(plane: ControlPlane, manifests: Path = MANIFESTS) -> str:
     """Applies the manifests, also in place of ATTACH_MANIFESTS or the reverse. Returns a token of
-    the account, once its rights and the policy are in force. Can be repeated."""
+    the account, once its rights and the policy are in force. Idempotent."""
     plane.kubectl("delete", "csidriver", GROUP, "--ignore-not-found")
     plane.apply(manifests)
     token = plane.kubectl("create", "token", ACCOUNT, f"--namespace={NAMESPACE}").strip()

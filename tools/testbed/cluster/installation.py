@@ -7,7 +7,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tools.testbed.go.build import module_folder
+from tools.testbed.go.build import module_directory
 from tools.testbed.kube import ControlPlane
 
 from . import csi_controller, daemon_pod
@@ -26,9 +26,9 @@ _SNAPSHOT_KINDS = ("volumesnapshotclasses", "volumesnapshotcontents", "volumesna
 
 
 def install(plane: ControlPlane, cache: Path, manifests: Path) -> str:
-    """`cache`: the folder of the Go programs. `manifests`: those of csi-controller. On return, all
-    kinds are served. Returns a token of csi-controller's account, whose rights and restrictions are
-    in force. Can be repeated.
+    """Installs lvmd's driver. `cache` is the directory of the Go programs, and `manifests` that of
+    csi-controller's manifests. On return, the API serves all kinds. Returns a token of
+    csi-controller's account, whose rights and restrictions are in force. Idempotent.
 
     The Deployment has no pods: csi-controller and the sidecars run as processes of this host.
     """
@@ -43,8 +43,8 @@ def install(plane: ControlPlane, cache: Path, manifests: Path) -> str:
 
 
 def install_snapshot_kinds(plane: ControlPlane, cache: Path) -> None:
-    """Applies the definitions of snapshots. `cache`: the folder of the Go programs."""
-    definitions = module_folder(
+    """Applies the definitions of snapshots. `cache` is the directory of the Go programs."""
+    definitions = module_directory(
         "kubernetes", "github.com/kubernetes-csi/external-snapshotter/client/v8",
         cache) / "config/crd"
     for kind in _SNAPSHOT_KINDS:
@@ -60,8 +60,8 @@ def install_storage_classes(plane: ControlPlane) -> None:
 
 
 def reconciler_token(plane: ControlPlane, node: str) -> bytes:
-    """A token of the reconciler's account. It is bound to the Node `node`, which must exist, as
-    that of a pod on this node is."""
+    """A token of the reconciler's account. Like the token of a pod, it is bound to the Node `node`,
+    which must exist."""
     return plane.kubectl(
         "create", "token", daemon_pod.ACCOUNT, f"--namespace={daemon_pod.NAMESPACE}",
         "--bound-object-kind=Node", f"--bound-object-name={node}").strip().encode()

@@ -1,4 +1,4 @@
-"""Manifests of the cases."""
+"""Manifests of claims, snapshots and pods."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ i=0
 while echo $i >>{PATH}/numbers && sync -d {PATH}/numbers; do i=$((i + 1)); sleep 0.2; done
 exit 1
 """
-"""Writes a number each time. Ends with an error when it cannot."""
+"""A script that appends consecutive numbers to a file. It fails when a write fails."""
 BLOCK_WRITER = f"""
 i=0
 while echo $i | dd of={DEVICE} bs=512 seek=$i conv=sync,notrunc,fsync 2>/dev/null
 do i=$((i + 1)); sleep 0.2; done
 exit 1
 """
-"""The same on a device: each number has a sector, and fills it with zero bytes."""
+"""Like WRITER, for a device. Each number gets one sector, padded with zeros."""
 
 _TOPOLOGY_KEY = f"topology.{DRIVER}/node"
 
 
 def static_volume(name: str, handle: str, mode: str) -> list[dict[str, Any]]:
-    """A PersistentVolume for an LV that exists, and the claim that is bound to it. `mode`:
+    """A PersistentVolume for an LV that exists, and the claim that is bound to it. `mode` is
     Filesystem or Block."""
     both = {"storageClassName": "", "accessModes": ["ReadWriteOnce"], "volumeMode": mode}
     source = {"driver": DRIVER, "volumeHandle": handle}
@@ -55,7 +55,8 @@ def static_volume(name: str, handle: str, mode: str) -> list[dict[str, Any]]:
 
 def claim(name: str, storage_class: str, size: str, mode: str = "Filesystem",
           source: Mapping[str, str] | None = None) -> dict[str, Any]:
-    """A claim for a new volume. `source`: the snapshot or claim whose content it has at first."""
+    """A claim for a new volume. `source` is the snapshot or claim that provides its initial
+    content."""
     spec: dict[str, Any] = {
         "storageClassName": storage_class, "accessModes": ["ReadWriteOnce"], "volumeMode": mode,
         "resources": {"requests": {"storage": size}}}
@@ -82,8 +83,8 @@ def snapshot(name: str, claim_name: str, snapshot_class: str = SNAPSHOTS) -> dic
 
 def pod(name: str, script: str, claims: Mapping[str, str],
         mode: str = "Filesystem") -> dict[str, Any]:
-    """A pod that runs `script` once. `claims`: by path, the claim whose volume is there. `mode`:
-    that of all these volumes."""
+    """A pod that runs `script` once. `claims` maps each path in the pod to a claim. `mode` is the
+    volume mode of all claims."""
     names = {path: f"volume-{number}" for number, path in enumerate(claims)}
     places = ({"volumeMounts": [{"name": names[path], "mountPath": path} for path in claims]}
               if mode == "Filesystem" else
@@ -102,8 +103,9 @@ def pod(name: str, script: str, claims: Mapping[str, str],
 
 def stateful_set(name: str, script: str, template: Mapping[str, Any],
                  replicas: int) -> dict[str, Any]:
-    """Pods that run `script` again and again. `template`: the claim of a pod at PATH; the claim's
-    name is that of the template, then that of the pod."""
+    """A StatefulSet whose pods run `script`, and restart when it exits. `template` is the claim
+    that each pod mounts at PATH. A claim's name is the template's name followed by the pod's
+    name."""
     claim_name = template["metadata"]["name"]
     spec = pod(name, script, {PATH: claim_name})["spec"]
     spec.pop("volumes")

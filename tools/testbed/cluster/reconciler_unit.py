@@ -8,7 +8,7 @@ from tools.testbed.vm import Machine
 
 USER = "e2e-reconciler"
 UNIT = "e2e-reconciler.service"
-_FOLDER = "/run/e2e-reconciler"
+_DIRECTORY = "/run/e2e-reconciler"
 # The process has the rights of a pod of packaging/kubernetes/daemonset.yaml.
 _UNIT_TEXT = f"""[Unit]
 # Cases kill and start it as often as they like.
@@ -23,11 +23,11 @@ CapabilityBoundingSet=
 ProtectSystem=strict
 PrivateDevices=yes
 TimeoutStopSec=10s
-EnvironmentFile=-{_FOLDER}/flags
+EnvironmentFile=-{_DIRECTORY}/flags
 ExecStart=/usr/bin/lvmd-reconciler --store=kube --node-name={{node}} --kube-server={{server}} \\
-  --kube-token-file={_FOLDER}/token --kube-ca-file={_FOLDER}/ca.crt \\
+  --kube-token-file={_DIRECTORY}/token --kube-ca-file={_DIRECTORY}/ca.crt \\
   --lvmd-socket=/run/topolvm/lvmd.sock --log-level=debug --listen-address=127.0.0.1:8080 $FLAGS
-ExecStopPost=+/bin/sh -c 'echo "$$EXIT_CODE $$EXIT_STATUS" >{_FOLDER}/end'
+ExecStopPost=+/bin/sh -c 'echo "$$EXIT_CODE $$EXIT_STATUS" >{_DIRECTORY}/end'
 """
 
 
@@ -40,7 +40,7 @@ class ReconcilerUnit:
 
     def install(self, server: str, ca: Path, token: bytes, node: str) -> None:
         """Creates its user, its unit and the files that it needs to reach the API `server`."""
-        self._shell(f"echo 'u {USER} - - -' | systemd-sysusers - && mkdir {_FOLDER}")
+        self._shell(f"echo 'u {USER} - - -' | systemd-sysusers - && mkdir {_DIRECTORY}")
         self.set_authority(ca)
         self.set_token(token)
         self._node = node
@@ -54,17 +54,18 @@ class ReconcilerUnit:
 
     def set_authority(self, ca: Path) -> None:
         """Replaces the file of the authority that it trusts, as a kubelet does."""
-        self._machine.write_file(f"{_FOLDER}/new-ca.crt", ca.read_bytes())
-        self._shell(f"mv {_FOLDER}/new-ca.crt {_FOLDER}/ca.crt")
+        self._machine.write_file(f"{_DIRECTORY}/new-ca.crt", ca.read_bytes())
+        self._shell(f"mv {_DIRECTORY}/new-ca.crt {_DIRECTORY}/ca.crt")
 
     def set_token(self, token: bytes) -> None:
         """Replaces its token, as a kubelet does before the old one expires."""
-        self._machine.write_file(f"{_FOLDER}/new-token", token, mode=0o400)
-        self._shell(f"chown {USER} {_FOLDER}/new-token && mv {_FOLDER}/new-token {_FOLDER}/token")
+        self._machine.write_file(f"{_DIRECTORY}/new-token", token, mode=0o400)
+        self._shell(f"chown {USER} {_DIRECTORY}/new-token && "
+                    f"mv {_DIRECTORY}/new-token {_DIRECTORY}/token")
 
     def set_flags(self, *flags: str) -> None:
         """Sets the additional flags for its next start."""
-        self._machine.write_file(f"{_FOLDER}/flags", f"FLAGS={' '.join(flags)}\n".encode())
+        self._machine.write_file(f"{_DIRECTORY}/flags", f"FLAGS={' '.join(flags)}\n".encode())
 
     def start(self) -> None:
         """No effect if it runs."""
@@ -76,8 +77,8 @@ class ReconcilerUnit:
 
     def stop(self) -> str:
         """Sends SIGTERM. Returns the result of the process, such as `exited 0`."""
-        self._shell(f"rm -f {_FOLDER}/end && systemctl stop {UNIT}")
-        return self._machine.read_file(f"{_FOLDER}/end").decode().strip()
+        self._shell(f"rm -f {_DIRECTORY}/end && systemctl stop {UNIT}")
+        return self._machine.read_file(f"{_DIRECTORY}/end").decode().strip()
 
     def kill(self) -> None:
         """Sends SIGKILL."""

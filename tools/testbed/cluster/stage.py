@@ -1,5 +1,5 @@
-"""The test bed of the cases: a control plane and csi-controller on the host; lvmd, its reconciler and
-kubelet on a node in the VM."""
+"""A cluster with lvmd's driver. The control plane and csi-controller run on the host. lvmd, its
+reconciler and kubelet run on a node in the VM."""
 
 from __future__ import annotations
 
@@ -50,11 +50,10 @@ device-classes:
 
 
 class Stage:
-    """`plane`: the control plane with its controllers, with everything of `installation`. `nodes`:
-    one, which is called NODE in the cluster: the VM with lvmd, containerd and kubelet, which has
-    registered lvmd as a driver. `node` and `reconciler`: those of the first node. `controller`:
-    csi-controller and its sidecars, those of the folder `manifests`. `states`: the CSI states of
-    all LogicalVolumes.
+    """`plane` is the control plane with its controllers and the objects of `installation`. `nodes`
+    has one node, named NODE, whose kubelet has registered lvmd. `node` and `reconciler` belong to
+    the first node. `controller` runs csi-controller and its sidecars as the directory `manifests`
+    describes them. `states` records the CSI states of all LogicalVolumes.
 
     `close` ends everything.
     """
@@ -102,7 +101,7 @@ class Stage:
         return [self._start_node(NODE)]
 
     def _start_node(self, name: str, *flags: str) -> ClusterNode:
-        """With everything that runs on a node. `flags`: additional ones of lvmd-reconciler."""
+        """Starts a node with all its services. `flags` are additional flags of lvmd-reconciler."""
         made = ClusterNode(self.plane, name, say, flags=flags, logs=self.logs)
         made.start_machine(self._stack)
         made.node = Node(made.machine, GROUP, lvmd_yaml(name))
@@ -126,13 +125,13 @@ class Stage:
         self.nodes[0].wait_until_ready()
 
     def cut_power(self) -> None:
-        """The power of the first node fails, and the node boots again. Returns when kubelet and
-        lvmd-reconciler run. What the guest has written before is on its disks."""
+        """Cuts the power of the first node after the guest has flushed its writes, and boots it
+        again. Returns when kubelet and lvmd-reconciler run."""
         self.nodes[0].power_off()
         self.nodes[0].power_on()
 
     def describe(self) -> str:
-        """For a failure: the cluster's objects and events, mounts of volumes, and all logs."""
+        """Returns objects, events, mounts of volumes and all logs, for a failure message."""
         objects = self.plane.kubectl("get", self.shown, "--all-namespaces", "--output=wide")
         nodes = "".join(node.describe() for node in self.nodes)
         return f"── the cluster\n{objects}\n{nodes}{self._describe_driver()}"
@@ -146,15 +145,15 @@ class Stage:
 
 
 def shared(manifests: Path = MANIFESTS) -> Stage:
-    """The only stage of this process: each call has the same argument. The first call sets it up,
-    and the end of the process closes it.
+    """The only stage of this process. All calls must pass the same argument. The first call sets it
+    up, and the end of the process closes it.
 
     Call it on the main thread: the VM ends with the thread that started it.
     """
     return _shared(manifests)
 
 
-# A cache of its own, because one of `shared` would take a call without an argument for another one.
+# A cache on `shared` itself would treat `shared()` and `shared(MANIFESTS)` as different calls.
 @functools.cache
 def _shared(manifests: Path) -> Stage:
     return kept(lambda: Stage(manifests))

@@ -16,7 +16,7 @@ class Stage(Protocol):
     """What a suite sets up for its cases."""
 
     def describe(self) -> str:
-        """For a failure: the state, and the end of all logs."""
+        """Returns the state and the end of each log, for a failure message."""
 
     def close(self) -> None:
         """Ends everything."""
@@ -26,7 +26,7 @@ _AnyStage = TypeVar("_AnyStage", bound=Stage)
 
 
 def kept(make: Callable[[], _AnyStage]) -> _AnyStage:
-    """Makes a stage that the end of the process closes.
+    """Creates a stage, and closes it when the process exits.
 
     Call it on the main thread: a VM ends with the thread that started it.
     """
@@ -37,7 +37,7 @@ def kept(make: Callable[[], _AnyStage]) -> _AnyStage:
 
 
 def save_journal(machine: Machine, name: str = paths.SUITE) -> None:
-    """Into the folder of the logs."""
+    """Saves the VM's journal in the log directory."""
     journal = machine.run("journalctl --boot --no-pager --output=short-precise")
     (paths.LOGS / f"{name}.journal").write_bytes(journal.data)
 

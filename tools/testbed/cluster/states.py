@@ -12,8 +12,8 @@ _FORM = "{.metadata.name} {.status.csiStatus}{\"\\n\"}"
 
 
 class States:
-    """Watches `status.csiStatus` of all LogicalVolumes from `__enter__` to `__exit__`. `log`: the
-    file for what kubectl prints."""
+    """Watches `status.csiStatus` of all LogicalVolumes from `__enter__` to `__exit__`. `log` is the
+    file for kubectl's output."""
 
     def __init__(self, plane: ControlPlane, log: Path) -> None:
         self._plane = plane
@@ -25,8 +25,8 @@ class States:
         return self
 
     def watch(self) -> None:
-        """Watches again, after the end of an API server. Not noticed is a state that has begun and
-        ended since then."""
+        """Starts the watch again after a restart of the API server. It misses a state that began
+        and ended in between."""
         self._stop()
         self._process = ServerProcess(self._plane.kubectl_program, [
             f"--kubeconfig={self._plane.kubeconfig}", "get", "logicalvolumes.topolvm.io", "--watch",
@@ -37,8 +37,8 @@ class States:
         self._stop()
 
     def of(self, name: str) -> list[str]:
-        """The states of the object with this name, in order, each as often as it began. The watch
-        does not miss one, but the reconciler does not write one that ends while it writes."""
+        """The states of the object with this name, in the order in which it entered them. The watch
+        misses no state, but the reconciler skips a state that ends during its previous write."""
         if self._process is not None:
             self._process.check_alive()
         found: list[str] = []

@@ -1,4 +1,4 @@
-"""The test bed of the swap: a cluster whose driver is TopoLVM at first, and lvmd or TopoLVM later."""
+"""A cluster whose driver can be swapped between TopoLVM and lvmd. It starts with TopoLVM."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ from .topolvm import TopolvmController, TopolvmNode
 
 LVMD_UNITS = "lvmd-csi.socket lvmd.socket lvmd-ro.socket lvmd.service"
 _GONE_SECONDS = 60.0
-# What kubelet logs when it forgets a driver, and when it knows one again.
+# What kubelet logs when it deregisters a driver, and when it registers one.
 _FORGETS = rf"DeRegisterPlugin request for plugin {DRIVER}"
 _KNOWS = rf"Register new plugin with name: {DRIVER} at endpoint"
 
 
 class SwapStage(Stage):
     """A stage without `states`. The methods are the steps of docs/kubernetes.md, in the order of
-    "From TopoLVM", and each returns when it has an effect."""
+    "From TopoLVM", and each returns when the step has taken effect."""
 
     shown = ("nodes,csinodes,csidrivers,pods,persistentvolumes,persistentvolumeclaims,"
              "logicalvolumes.topolvm.io,csistoragecapacities,events")
@@ -53,15 +53,15 @@ class SwapStage(Stage):
         self.wait_until_ready()
 
     def _start_machine(self) -> ClusterNode:
-        """The node, whose VM has TopoLVM's programs."""
+        """Starts the node's VM, with TopoLVM's programs in it."""
         own = ClusterNode(self.plane, NODE, say, (*cluster_node.UNITS, *topolvm.UNITS),
                           logs=self.logs)
-        with tempfile.TemporaryDirectory(dir=paths.CACHE) as folder:
-            own.start_machine(self._stack, topolvm.fill_share(Path(folder), say))
+        with tempfile.TemporaryDirectory(dir=paths.CACHE) as directory:
+            own.start_machine(self._stack, topolvm.fill_share(Path(directory), say))
         return own
 
     def become_topolvm(self) -> None:
-        """No effect if the driver is TopoLVM."""
+        """Swaps the driver to TopoLVM. Idempotent."""
         if self.is_lvmd():
             self.take_lvmd_off_the_node()
             self.release_staging()
@@ -69,7 +69,7 @@ class SwapStage(Stage):
             self.restore_controller()
 
     def become_lvmd(self) -> None:
-        """No effect if the driver is lvmd."""
+        """Swaps the driver to lvmd. Idempotent."""
         if not self.is_lvmd():
             self.replace_controller()
             self.take_topolvm_off_the_node()
@@ -77,7 +77,7 @@ class SwapStage(Stage):
             self.restart_kubelet()
 
     def replace_controller(self) -> None:
-        """csi-controller for TopoLVM's controller."""
+        """Replaces TopoLVM's controller with csi-controller."""
         self._topolvm_controller.stop()
         self._delete_capacities(topolvm.NAMESPACE)
         token = installation.install(self.plane, paths.CACHE / "go", self._manifests)
@@ -89,12 +89,12 @@ class SwapStage(Stage):
         self.controller = self._csi_controller
 
     def take_topolvm_off_the_node(self) -> None:
-        """Returns when kubelet has forgotten the driver."""
+        """Returns when kubelet has deregistered the driver."""
         self._topolvm_node.stop()
         self._wait_until_forgotten()
 
     def start_lvmd_on_the_node(self) -> None:
-        """And the reconciler. Returns when kubelet has registered the driver."""
+        """Starts lvmd and the reconciler. Returns when kubelet has registered the driver."""
         self.node.shell(f"systemctl enable --quiet --now {LVMD_UNITS}")
         self.wait_until_ready()
         if self._has_reconciler:
@@ -104,18 +104,18 @@ class SwapStage(Stage):
             self._has_reconciler = True
 
     def restart_kubelet(self) -> None:
-        """Returns when it has registered the driver again."""
+        """Returns when kubelet has registered the driver again."""
         self.node.shell("systemctl restart kubelet.service")
         self.wait_until_ready()
 
     def take_lvmd_off_the_node(self) -> None:
-        """And the reconciler. Returns when kubelet has forgotten the driver."""
+        """Stops lvmd and the reconciler. Returns when kubelet has deregistered the driver."""
         self.reconciler.stop()
         self.node.shell(f"systemctl disable --quiet --now {LVMD_UNITS}")
         self._wait_until_forgotten()
 
     def release_staging(self) -> str:
-        """What the command prints."""
+        """Runs `lvmd csi release-staging`, and returns its output."""
         return self.node.shell("lvmd csi release-staging")
 
     def start_topolvm_on_the_node(self) -> None:
@@ -124,7 +124,7 @@ class SwapStage(Stage):
         self.wait_until_ready()
 
     def restore_controller(self) -> None:
-        """TopoLVM's controller for csi-controller."""
+        """Replaces csi-controller with TopoLVM's controller."""
         if self._csi_controller is not None:
             self._csi_controller.stop()
         self._delete_capacities(csi_controller.NAMESPACE)
@@ -135,7 +135,7 @@ class SwapStage(Stage):
         return self.node.run("systemctl is-active lvmd-csi.socket")[1] == "active"
 
     def gap(self) -> float:
-        """The seconds for which kubelet knew no driver in the last swap, by its log."""
+        """The seconds without a registered driver in the last swap, according to kubelet's log."""
         log = self.node.shell("journalctl --boot --no-pager --output=short-unix "
                               "--unit=kubelet.service | grep -e DeRegisterPlugin -e 'new plugin'")
         forgot, knew = (
@@ -144,7 +144,8 @@ class SwapStage(Stage):
         return min(moment for moment in knew if moment > forgot[-1]) - forgot[-1]
 
     def _delete_capacities(self, namespace: str) -> None:
-        """Those of a provisioner that does not run. The scheduler would trust them."""
+        """Deletes the CSIStorageCapacity objects of a stopped provisioner. The scheduler would
+        trust them."""
         self.plane.kubectl("delete", "csistoragecapacities", "--all", f"--namespace={namespace}")
 
     def _wait_until_forgotten(self) -> None:

@@ -1,8 +1,8 @@
-"""TopoLVM's parts, with the flags and paths that its Helm chart gives them. On the node: its lvmd, its
-node and a registrar, as units with all rights. On this host: its controller and the sidecars.
+"""TopoLVM's parts, with the flags and paths that its Helm chart gives them. On the node: its lvmd,
+its node and a registrar, as units with all rights. On this host: its controller and the sidecars.
 
 hypertopolvm is the program of TopoLVM's image, which has all its parts. The registrar is
-tools/testbed/go/driver-registrar, which stands for node-driver-registrar.
+tools/testbed/go/driver-registrar, which replaces node-driver-registrar.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 from tools.testbed import paths
-from tools.testbed.go.build import build, module_folder
+from tools.testbed.go.build import build, module_directory
 from tools.testbed.kube import NODE, ControlPlane
 from tools.testbed.vm import Machine
 
@@ -27,15 +27,15 @@ LVMD, NODE_PLUGIN, REGISTRAR, CONTROLLER = (
     "topolvm-lvmd.service", "topolvm-node.service", "driver-registrar.service",
     "topolvm-controller.service")
 UNITS = (LVMD, NODE_PLUGIN, REGISTRAR)
-"""Those of a node of a cluster."""
+"""The units that run on a node of a cluster."""
 NODE_FINALIZER = f"{DRIVER}/node"
 """TopoLVM's node puts it on its Node object."""
 
 _PLUGIN = f"/var/lib/kubelet/plugins/{DRIVER}/node"
 NODE_SOCKET = f"{_PLUGIN}/csi-topolvm.sock"
-"""Where TopoLVM's node serves."""
+"""The socket of TopoLVM's node plugin."""
 CONTROLLER_SOCKET = "/run/topolvm/csi-topolvm.sock"
-"""That of CONTROLLER."""
+"""The socket of CONTROLLER."""
 
 _KUBECONFIG = "/etc/kubernetes/topolvm.conf"
 _CONTROLLER = "topolvm-controller"
@@ -60,9 +60,9 @@ _COMMANDS = {
 
 
 def install(plane: ControlPlane, cache: Path) -> None:
-    """Applies TopoLVM's namespace, definitions and CSIDriver. `cache`: the folder of the Go
+    """Applies TopoLVM's namespace, definitions and CSIDriver. `cache` is the directory of the Go
     programs."""
-    module = module_folder("topolvm", "github.com/topolvm/topolvm", cache)
+    module = module_directory("topolvm", "github.com/topolvm/topolvm", cache)
     plane.apply(module / "config/crd/bases")
     items = [
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}},
@@ -74,17 +74,17 @@ def install(plane: ControlPlane, cache: Path) -> None:
                   input=json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
 
 
-def fill_share(folder: Path, progress: Callable[[str], None],
+def fill_share(directory: Path, progress: Callable[[str], None],
                programs: Iterable[str] = PROGRAMS) -> Path:
-    """Puts programs into a folder, for Machine's `share`. Returns the folder."""
+    """Puts programs into a directory, for Machine's `share`. Returns the directory."""
     for name in programs:
-        shutil.copy2(build(name, paths.CACHE / "go", progress), folder / name)
-    return folder
+        shutil.copy2(build(name, paths.CACHE / "go", progress), directory / name)
+    return directory
 
 
 class TopolvmNode:
-    """The units of one node. The VM has `fill_share`'s folder at /mnt, and /etc/topolvm/lvmd.yaml;
-    the Node object exists. Raises CommandFailed."""
+    """The units of one node. The VM has `fill_share`'s directory at /mnt, and
+    /etc/topolvm/lvmd.yaml; the Node object exists. Raises CommandFailed."""
 
     def __init__(self, machine: Machine, plane: ControlPlane,
                  units: Sequence[str] = UNITS) -> None:
@@ -105,7 +105,7 @@ class TopolvmNode:
 
 
 class TopolvmController(Controller):
-    """topolvm-controller and its sidecars, in place of csi-controller and its."""
+    """topolvm-controller and its sidecars, in place of csi-controller and its sidecars."""
 
     namespace = NAMESPACE
 

@@ -1,7 +1,7 @@
 """Builds the Go programs that the tests use, from the modules pinned in tools/testbed/go.
 
 A path returned by `build` is a complete, static program built from exactly the pinned sources. The
-name of its folder is a hash of everything that determines its content, and one rename puts the
+name of its directory is a hash of everything that determines its content, and one rename puts the
 program there. So `build` never returns an outdated or incomplete program. If two processes build at
 the same time, one waits for the other.
 """
@@ -47,7 +47,7 @@ class GoToolsError(Exception):
 
 @dataclass(frozen=True)
 class Program:
-    module: str  # the folder in tools/testbed/go
+    module: str  # the directory in tools/testbed/go
     package: str
 
 
@@ -78,7 +78,7 @@ PROGRAMS = {
 
 
 def build(name: str, cache: Path, progress: Progress = print) -> Path:
-    """Returns the path of program `name`. Builds it into the folder `cache` if it is not there.
+    """Returns the path of program `name`. Builds it into the directory `cache` if it is not there.
 
     Raises GoToolsError if the name is unknown or the build fails.
     """
@@ -89,8 +89,8 @@ def build(name: str, cache: Path, progress: Progress = print) -> Path:
     cache = cache.resolve()
     cache.mkdir(parents=True, exist_ok=True)
     go = find_go(cache, progress)
-    folder = cache / f"{name}-{_key(go, program, cache)}"
-    binary = folder / name
+    directory = cache / f"{name}-{_key(go, program, cache)}"
+    binary = directory / name
     if binary.exists():
         return binary
     with _locked(cache / f"{name}.lock"):
@@ -100,14 +100,15 @@ def build(name: str, cache: Path, progress: Progress = print) -> Path:
         started = time.monotonic()
         with tempfile.TemporaryDirectory(prefix=f".{name}-", dir=cache) as partial:
             _go_build(go, program, Path(partial) / name, cache)
-            folder.mkdir(exist_ok=True)
+            directory.mkdir(exist_ok=True)
             os.replace(Path(partial) / name, binary)
         progress(f"built {name} in {time.monotonic() - started:.0f} s")
     return binary
 
 
-def module_folder(pins: str, path: str, cache: Path) -> Path:
-    """The folder with the sources of the module `path`, in the version that tools/testbed/go/`pins` has.
+def module_directory(pins: str, path: str, cache: Path) -> Path:
+    """The directory with the sources of the module `path`, in the version that the directory `pins`
+    pins.
 
     Raises GoToolsError if the module cannot be downloaded.
     """
@@ -158,7 +159,7 @@ def _install_go(cache: Path, progress: Progress) -> Path:
     cache.mkdir(parents=True, exist_ok=True)
     with _locked(cache / "go.lock"):
         if not (venv / "complete").exists():
-            progress("installing Go into the cache folder: PATH has none that is new enough")
+            progress("installing Go into the cache directory: PATH has none that is new enough")
             if venv.exists():
                 shutil.rmtree(venv)
             _checked([sys.executable, "-m", "venv", venv], "making a venv (is python3-venv there?)")
@@ -167,7 +168,7 @@ def _install_go(cache: Path, progress: Progress) -> Path:
             (venv / "complete").touch()  # a venv cannot be created elsewhere and renamed
     found = sorted(venv.glob("lib/python*/site-packages/go/bin/go"))
     if not found:
-        raise GoToolsError(f"{venv} holds no go; remove that folder and try again")
+        raise GoToolsError(f"{venv} contains no go program; remove that directory and try again")
     return found[0]
 
 
@@ -196,8 +197,8 @@ def _environment(cache: Path) -> dict[str, str]:
 
 def _key(go: Path, program: Program, cache: Path) -> str:
     digest = hashlib.sha256()
-    folder = MODULES / program.module
-    for path in (folder / "go.mod", folder / "go.sum", *sorted(folder.glob("*.go"))):
+    directory = MODULES / program.module
+    for path in (directory / "go.mod", directory / "go.sum", *sorted(directory.glob("*.go"))):
         digest.update(path.read_bytes())
     facts = subprocess.run([go, "env", "GOVERSION", "GOOS", "GOARCH", "GOEXPERIMENT"],
                            env=_environment(cache), capture_output=True, check=True).stdout

@@ -25,14 +25,15 @@ class Certificates:
     service_account_key: Path
 
 
-def make_certificates(folder: Path) -> Certificates:
+def make_certificates(directory: Path) -> Certificates:
     """Makes a CA, a server certificate for 127.0.0.1, for the guest's address of the host and for
-    the Service `kubernetes`, and the key that signs service account tokens, in the existing folder
-    `folder`. Raises KubeError."""
-    ca, ca_key = folder / "ca.crt", folder / "ca.key"
-    made = Certificates(ca, folder / "server.crt", folder / "server.key", folder / "accounts.key")
-    request = folder / "server.csr"
-    extensions = folder / "server.ext"
+    the Service `kubernetes`, and the key that signs service account tokens, in the existing
+    directory `directory`. Raises KubeError."""
+    ca, ca_key = directory / "ca.crt", directory / "ca.key"
+    made = Certificates(ca, directory / "server.crt", directory / "server.key",
+                        directory / "accounts.key")
+    request = directory / "server.csr"
+    extensions = directory / "server.ext"
     extensions.write_text(f"subjectAltName={_NAMES}\nextendedKeyUsage=serverAuth\n")
     for key in (ca_key, made.server_key, made.service_account_key):
         _openssl("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)

@@ -35,8 +35,8 @@ class ControlPlane:
             plane.apply(Path("packaging/kubernetes/crds"))
 
     Listens on 127.0.0.1 only. All its files (logs, data, keys, tokens) are in `workdir`, a new or
-    empty folder, which is kept. Ends only the processes that it started. `cache` is the folder of
-    the Go programs. Entering the context builds missing ones.
+    empty directory, which is kept. Ends only the processes that it started. `cache` is the
+    directory of the Go programs. Entering the context builds missing ones.
     """
 
     def __init__(self, cache: Path, workdir: Path, progress: Progress = print,
@@ -147,7 +147,7 @@ class ControlPlane:
         try:
             answer = self.call("GET", path, self.admin_token.read_text())
         except OSError as error:
-            raise KubeError(f"GET {path} got no answer: {error}") from error
+            raise KubeError(f"GET {path} got no response: {error}") from error
         if answer.status not in (200, 404):
             raise KubeError(f"GET {path} was answered with {answer.status}: {answer.message}")
         return answer.body if answer.status == 200 else None
@@ -173,8 +173,8 @@ class ControlPlane:
         return done.stdout
 
     def apply(self, path: Path) -> None:
-        """Applies a manifest, all manifests in a folder, or a folder's kustomization. On return,
-        the kinds that it defines are served."""
+        """Applies a manifest, all manifests in a directory, or a directory's kustomization. On
+        return, the kinds that it defines are served."""
         is_kustomization = (path / "kustomization.yaml").exists()
         self.kubectl("apply", f"--{'kustomize' if is_kustomization else 'filename'}={path}")
         kinds = self.kubectl("get", "customresourcedefinitions", "--output=name").split()
@@ -185,7 +185,7 @@ class ControlPlane:
         """Makes the certificates, the credentials and the command lines of the servers."""
         self._workdir.mkdir(parents=True, exist_ok=True)
         if any(self._workdir.iterdir()):
-            raise KubeError(f"{self._workdir} is not empty: a control plane needs a new folder")
+            raise KubeError(f"{self._workdir} is not empty: a control plane needs a new directory")
         self.ca.parent.mkdir()
         certificates = make_certificates(self.ca.parent)
         self._port, etcd_port, peer_port = free_ports(3)
@@ -218,7 +218,7 @@ class ControlPlane:
         for program, arguments in others:
             self._serve(program, arguments)
         if others:
-            # A controller makes it. Before, the API server refuses pods.
+            # A controller creates it. Until then, the API server refuses pods.
             self._wait_for("/api/v1/namespaces/default/serviceaccounts/default")
 
     def _serve(self, program: Path, arguments: list[str]) -> None:

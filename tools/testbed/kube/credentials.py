@@ -27,16 +27,16 @@ _USERS = {
 class Credentials:
     """The paths are fixed. `write` creates the files."""
 
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
         self.admin_token = self._token("admin")
         self.reconciler_token = self._token("reconciler")
-        self.token_table = folder / "tokens.csv"
+        self.token_table = directory / "tokens.csv"
         self.kubeconfig = self.kubeconfig_of("admin")
 
     def kubeconfig_of(self, name: str) -> Path:
         """The kubeconfig of `admin` or of a component, for a process on this host."""
-        return self._folder / ("kubeconfig" if name == "admin" else f"{name}.kubeconfig")
+        return self._directory / ("kubeconfig" if name == "admin" else f"{name}.kubeconfig")
 
     def write(self, url: str, ca: Path) -> None:
         table = ""
@@ -61,7 +61,7 @@ class Credentials:
         }, indent=2)
 
     def _token(self, name: str) -> Path:
-        return self._folder / f"{name}.token"
+        return self._directory / f"{name}.token"
 
 
 def _write_private(path: Path, text: str) -> None:

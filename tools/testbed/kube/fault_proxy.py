@@ -364,7 +364,7 @@ def _chunk(data: bytes) -> bytes:
 
 
 def _part(data: bytes, cut: Fault) -> bytes:
-    """More than nothing, and less than all."""
+    """Returns a prefix that is neither empty nor complete."""
     return data[:min(max(1, int(len(data) * cut.share)), len(data) - 1)]
 
 

@@ -35,7 +35,8 @@ class Kind(enum.Enum):
     GONE = "410"
     TOO_MANY = "429"
     BROKEN = "500"
-    """With the three above: the server does not get the request, and this is the response."""
+    """For this kind and the three above, the proxy returns the status without forwarding the
+    request."""
     SLOW_LORIS = "slow-loris"
     """The response is sent byte by byte for some seconds."""
     CUT_EVENT = "cut-event"
@@ -121,7 +122,7 @@ class Faults:
     def __init__(self, seed: int, chances: Mapping[Kind, float]) -> None:
         for sort in Sort:
             if sum(chance for kind, chance in chances.items() if sort in FITS[kind]) > 1:
-                raise ValueError(f"the chances for a {sort.value} are more than 1 together")
+                raise ValueError(f"the probabilities for a {sort.value} add up to more than 1")
         self._random = random.Random(seed)
         self._chances = dict(chances)
         self._lock = threading.Lock()

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from .certificates import Certificates
 
-# There is one process of each controller, and nobody asks for its metrics.
+# Each controller runs once, and nothing reads its metrics.
 _ALONE = ("--leader-elect=false", "--secure-port=0")
 
 
@@ -45,8 +45,8 @@ def apiserver_arguments(port: int, etcd_port: int, certificates: Certificates,
         f"--token-auth-file={token_table}",
         "--authorization-mode=Node,RBAC",
         "--enable-admission-plugins=NodeRestriction",
-        # Pods of Kubernetes' tests of external storage are. Those of lvmd are not: their namespaces
-        # forbid it.
+        # Kubernetes' external storage tests need privileged pods. The namespaces of lvmd's pods
+        # forbid privileges.
         "--allow-privileged=true",
         "--kubelet-preferred-address-types=Hostname",
         "--anonymous-auth=false",

@@ -112,9 +112,9 @@ class Always:
 @functools.cache
 def certificates() -> Certificates:
     """Shared by all cases of the process."""
-    folder = tempfile.TemporaryDirectory()
-    atexit.register(folder.cleanup)
-    return make_certificates(Path(folder.name))
+    directory = tempfile.TemporaryDirectory()
+    atexit.register(directory.cleanup)
+    return make_certificates(Path(directory.name))
 
 
 class ProxyCase(unittest.TestCase):

@@ -86,7 +86,7 @@ class Agent:
         nonce = secrets.token_hex(16)
         request = _json_frame(b"s", {"nonce": nonce, "time_ns": time.time_ns()})
         if self._exchange(request, b"S", time.monotonic() + timeout) != nonce.encode():
-            raise AgentError("the VM's agent answered something else than it was asked")
+            raise AgentError("the VM's agent sent a response that does not match the request")
 
     def run(
         self, argv: list[str], *, timeout: float | None, data: bytes = b"",
@@ -122,7 +122,7 @@ class Agent:
 
     def _claim(self) -> None:
         if not self._usable:
-            raise AgentError("an earlier command in this VM was cut off; use a newly restored VM")
+            raise AgentError("an earlier command in this VM was interrupted; restore a new VM")
         self._usable = False
 
     def _exchange(self, request: bytes, answer: bytes, deadline: float) -> bytes:

@@ -39,7 +39,7 @@ def make_overlay(path: Path, base: Path) -> None:
             "qemu-img", "create", "-q", "-f", "qcow2", "-F", "qcow2", "-b", f"../{relative}",
             str(path),
         ],
-        f"make a disk upon {base.name}",
+        f"make an overlay of {base.name}",
     )
 
 

@@ -119,7 +119,7 @@ def _build(directory: Path, report: Report, variant: Variant) -> None:
     (directory / "id").write_text(secrets.token_hex(16))
     for name in PRODUCTS:
         if not (directory / name).is_file():
-            raise BuildError(f"mmdebstrap ended well but left no {name} in {directory}")
+            raise BuildError(f"mmdebstrap succeeded but created no {name} in {directory}")
 
 
 def _follow(process: subprocess.Popen[str], sources: str, report: Report) -> list[str]:

@@ -152,12 +152,12 @@ class Machine:
         self._running()[1].execute("stop")
 
     def power_on(self) -> None:
-        """After `power_off`. Returns when the machine has booted again, which takes minutes without
-        KVM."""
+        """Boots the machine after `power_off`. Returns when the machine has booted again, which
+        takes minutes without KVM."""
         machine = self._running()[1]
         machine.execute("set-action", reboot="reset")
         machine.execute("system_reset")
-        # A reset takes effect later, and the guest must not go on before.
+        # A reset takes effect later, and the guest must not resume earlier.
         while machine.execute("query-status")["status"] == "paused":
             time.sleep(0.05)
         machine.execute("cont")

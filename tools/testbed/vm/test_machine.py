@@ -63,9 +63,9 @@ class MachineTest(unittest.TestCase):
 
     def test_files(self) -> None:
         content = os.urandom(1 << 20)
-        self.machine.write_file("/tmp/a folder/file", content, mode=0o600)
-        self.assertEqual(self.machine.read_file("/tmp/a folder/file"), content)
-        self.assertEqual(self.shell("stat -c %a '/tmp/a folder/file'"), "600")
+        self.machine.write_file("/tmp/a directory/file", content, mode=0o600)
+        self.assertEqual(self.machine.read_file("/tmp/a directory/file"), content)
+        self.assertEqual(self.shell("stat -c %a '/tmp/a directory/file'"), "600")
         with self.assertRaisesRegex(CommandFailed, "No such file"):
             self.machine.read_file("/nowhere")
 

@@ -12,10 +12,10 @@ from .variant import Variant
 
 class VariantTest(unittest.TestCase):
     def setUp(self) -> None:
-        directory = tempfile.TemporaryDirectory()
-        self.addCleanup(directory.cleanup)
-        self.folder = Path(directory.name)
-        self.program = self.folder / "program"
+        temporary = tempfile.TemporaryDirectory()
+        self.addCleanup(temporary.cleanup)
+        self.directory = Path(temporary.name)
+        self.program = self.directory / "program"
         self.program.write_text("one")
         self.program.chmod(0o755)
 
@@ -30,7 +30,7 @@ class VariantTest(unittest.TestCase):
             self.assertEqual([other for other in kinds if other.startswith(kind)], [kind])
 
     def test_files_get_their_place_and_keep_their_mode(self) -> None:
-        tree = self.folder / "tree"
+        tree = self.directory / "tree"
         Variant(files={"/usr/bin/program": self.program}).copy_files(tree)
         placed = tree / "usr/bin/program"
         self.assertEqual(placed.read_text(), "one")

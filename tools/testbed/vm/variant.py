@@ -10,12 +10,12 @@ from . import hosts
 
 @dataclass(frozen=True)
 class Variant:
-    """What a test VM has beside the plain one. `Variant()` is the plain one."""
+    """The additions of a test VM to the plain VM. `Variant()` is the plain VM."""
 
     name: str = ""
     packages: tuple[str, ...] = ()
     files: Mapping[str, Path] = field(default_factory=dict)
-    """By their path in the VM, files of this host. They keep their mode."""
+    """Maps paths in the VM to files of this host. The files keep their mode."""
     preparation: str = ""
     """Commands for bash that run after the boot, with the files there, and before the state is
     saved."""
