@@ -20,6 +20,7 @@ project(
 
 # Where `#include "lvmd/..."` starts.
 root = include_directories('.')
+module_options = {'include_directories': root, 'implicit_include_directories': false}
 
 subdir('packaging/meson')
 
@@ -34,7 +35,11 @@ grpc_dep = [
 # Debian ships no pkg-config file for reflection.
 grpc_reflection_dep = meson.get_compiler('cpp').find_library('grpc++_reflection')
 libdevmapper_dep = dependency('devmapper')
-lvm2cmd_dep = meson.get_compiler('cpp').find_library('lvm2cmd')
+lvm2cmd_dep = declare_dependency(
+  dependencies: meson.get_compiler('cpp').find_library('lvm2cmd'),
+  # liblvm2cmd 2.03.11 uses this library without linking it.
+  link_args: ['-Wl,--push-state,--no-as-needed,-ldevmapper-event,--pop-state'],
+)
 libblkid_dep = dependency('blkid')
 libmount_dep = dependency('mount')
 systemd_dep = dependency('libsystemd')
@@ -54,13 +59,10 @@ if get_option('portable')
 endif
 
 subdir('protos')
+subdir('lib')
 subdir('lvmd')
-subdir('csi')
 subdir('reconciler')
-# The CSI controller uses the reconciler's modules.
-subdir('csi/controller')
-subdir('csi/kube')
-subdir('csi/app')
+subdir('csi_controller')
 subdir('systemd')
 subdir('packaging/udev')
 subdir('docs')

@@ -1,5 +1,7 @@
 #include "lvmd/config/config.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -7,6 +9,14 @@ namespace lvmd::config {
 
 std::vector<std::string> native_command_prefix() {
   return {"/usr/bin/nsenter", "-m", "-u", "-i", "-n", "-p", "-t", "1", "/sbin/lvm"};
+}
+
+std::string CsiSettings::socket_path() const {
+  return fmt::format("{}/plugins/{}/csi.sock", kubelet_root, driver_name);
+}
+
+std::string CsiSettings::registration_socket_path() const {
+  return fmt::format("{}/plugins_registry/lvmd-{}-reg.sock", kubelet_root, driver_name);
 }
 
 std::string Config::read_only_socket_path() const {

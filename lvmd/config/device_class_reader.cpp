@@ -11,13 +11,57 @@
 #include <string_view>
 #include <utility>
 
-#include "lvmd/config/command_argument.hpp"
 #include "lvmd/config/option_rules.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/layout.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::config {
+namespace {
+
+constexpr std::size_t kMaxOptionClassNameLength = 128;
+// The name becomes part of an LVM tag, so it is limited to the characters of tags.
+constexpr std::string_view kNameCharacters =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_+.-/=!:&#";
+
+std::string read_option_class_name(Mapping& mapping) {
+  const auto name = mapping.required_text("name");
+  if (!name) return {};
+  if (name->size() > kMaxOptionClassNameLength)
+    mapping.error("name", fmt::format("has {} characters, at most {} are allowed", name->size(),
+                                      kMaxOptionClassNameLength));
+  else if (name->find_first_not_of(kNameCharacters) != std::string::npos)
+    mapping.error("name", fmt::format("\"{}\" has a character other than letters, digits and "
+                                      "_+.-/=!:&#",
+                                      *name));
+  return *name;
+}
+
+}  // namespace
+
+std::vector<model::OptionClass> read_option_classes(Mapping& root) {
+  std::vector<model::OptionClass> classes;
+  auto items = root.mappings("lvcreate-option-classes");
+  if (!items) return classes;
+  for (Mapping& item : *items) {
+    model::OptionClass option_class{.name = read_option_class_name(item), .options = {}};
+    std::vector<ListItem> options = read_command_arguments(item, "options");
+    check_options(item, options, ClassKind::kOptionClass);
+    for (ListItem& option : options) option_class.options.push_back(std::move(option.text));
+    item.report_unknown_keys();
+    const auto earlier = std::ranges::find(classes, option_class.name, &model::OptionClass::name);
+    if (earlier == classes.end()) {
+      classes.push_back(std::move(option_class));
+    } else {
+      if (!option_class.name.empty())
+        item.warning("name",
+                     fmt::format("\"{}\" is given twice; lvmd uses this one", option_class.name));
+      *earlier = std::move(option_class);
+    }
+  }
+  return classes;
+}
+
 namespace {
 
 using model::DeviceClass;
@@ -67,8 +111,9 @@ std::string read_stripe_size(Mapping& mapping) {
       unit == size.size() ||
       (unit + 1 == size.size() && std::string_view{"kmgtpebsKMGTPEBS"}.contains(size.back()));
   if (!unit_is_valid) {
-    mapping.error("stripe-size",
-                  fmt::format("\"{}\" must be digits and one of k, m, g, t, p, e, b, s", size));
+    mapping.error("stripe-size", fmt::format("\"{}\" must be a whole number with an optional unit "
+                                             "(k, m, g, t, p, e, b or s), such as 64k",
+                                             size));
   } else if (unit == 0 && !size.empty()) {
     mapping.warning("stripe-size", fmt::format("\"{}\" has no digits and is ignored", size));
     size.clear();
@@ -81,12 +126,12 @@ void read_layout(Mapping& mapping, DeviceClass& device_class) {
       static_cast<std::uint32_t>(mapping.whole_number("stripe", kMaxStripes).value_or(0));
   device_class.stripe_size = read_stripe_size(mapping);
   if (device_class.stripes == 0 && !device_class.stripe_size.empty()) {
-    mapping.warning("stripe-size", "is ignored without stripe");
+    mapping.warning("stripe-size", "is ignored because stripe is not set");
     device_class.stripe_size.clear();
   }
   std::vector<ListItem> options = read_command_arguments(mapping, "lvcreate-options");
   check_options(mapping, options,
-                device_class.is_thin() ? OptionsOf::kThinClass : OptionsOf::kThickClass);
+                device_class.is_thin() ? ClassKind::kThinClass : ClassKind::kThickClass);
   const ListItem* const stripes = find_option(options, "stripes");
   if (stripes != nullptr && device_class.stripes != 0)
     mapping.error(*stripes,
@@ -105,7 +150,7 @@ bool read_is_thin(Mapping& mapping) {
   return type == "thin";
 }
 
-std::optional<double> read_mark(Mapping& pool, std::string_view key) {
+std::optional<double> read_high_water_mark(Mapping& pool, std::string_view key) {
   const auto percent = pool.number(key);
   const bool in_range = percent && *percent > 0 && *percent <= 100;
   if (percent && !in_range)
@@ -125,14 +170,14 @@ void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
   target.name = read_lvm_name(*pool, "name", "thin pool");
   if (!pool->has("overprovision-ratio")) pool->error("overprovision-ratio", "is required");
   if (const auto ratio = pool->number("overprovision-ratio")) {
-    // In this form, .nan fails too.
+    // The negated comparison also rejects NaN.
     if (!(*ratio >= 1.0) || std::isinf(*ratio))
       pool->error("overprovision-ratio",
                   fmt::format("must be a number of at least 1.0: {}", *ratio));
     target.overprovision_ratio = *ratio;
   }
-  target.data_high_water_percent = read_mark(*pool, "data-high-water-percent");
-  target.metadata_high_water_percent = read_mark(*pool, "metadata-high-water-percent");
+  target.data_high_water_percent = read_high_water_mark(*pool, "data-high-water-percent");
+  target.metadata_high_water_percent = read_high_water_mark(*pool, "metadata-high-water-percent");
   pool->report_unknown_keys();
 }
 
@@ -140,13 +185,14 @@ void read_spare(Mapping& mapping, DeviceClass& device_class) {
   const auto spare = mapping.whole_number("spare-gb", kMaxSpareGib);
   // TopoLVM's default does not limit thin volumes either.
   if (spare || device_class.is_thin()) device_class.spare = {spare.value_or(0) * model::kGiB};
-  // TopoLVM's documentation advises a spare of the size of the redundant disks.
+  // TopoLVM's documentation recommends setting spare-gb to the size of the redundant disks.
   const model::Layout layout = model::layout_of(device_class.lvcreate_options);
   if (spare.value_or(0) != 0 && (layout.copies > 1 || layout.parity > 0))
-    mapping.advice("spare-gb",
-                   fmt::format("lvmd subtracts mirrors and parity itself, and then keeps {} GiB "
-                               "free: if the value stands for the redundant disks, set it to 0",
-                               *spare));
+    mapping.advice(
+        "spare-gb",
+        fmt::format("lvmd already subtracts mirrors and parity, and keeps another {} GiB "
+                    "free: if the value is meant to cover redundancy, set it to 0",
+                    *spare));
 }
 
 void read_erase(Mapping& mapping, DeviceClass& device_class) {
@@ -156,7 +202,7 @@ void read_erase(Mapping& mapping, DeviceClass& device_class) {
   else
     mapping.error("erase", fmt::format(R"("{}" must be "none", "discard" or "zero")", text));
   if (const auto rate = mapping.whole_number("erase-rate-mib", kMaxEraseRateMib)) {
-    if (*rate == 0) mapping.error("erase-rate-mib", "must be at least 1: 0");
+    if (*rate == 0) mapping.error("erase-rate-mib", "must be at least 1");
     device_class.erase_rate_mib = static_cast<std::uint32_t>(*rate);
   }
 }
@@ -209,8 +255,8 @@ std::vector<DeviceClass> read_device_classes(Mapping& root) {
     DeviceClass device_class = read_device_class(item);
     if (root.has("csi") && !device_class.is_thin() && !item.has("erase"))
       item.advice("erase",
-                  "is not set, so a pod can read the data of removed volumes: set it to zero, or "
-                  "to none to accept that");
+                  "is not set, so a pod can read the data of removed volumes: set it to \"zero\", "
+                  "or to \"none\" to accept the risk");
     for (const DeviceClass& earlier : classes) check_unique(item, device_class, earlier);
     classes.push_back(std::move(device_class));
   }

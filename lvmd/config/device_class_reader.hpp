@@ -1,4 +1,5 @@
-// Reads `device-classes` of lvmd.yaml.
+// Reads the `device-classes` and `lvcreate-option-classes` sections of lvmd.yaml. Both functions
+// take the top-level mapping of the file and report errors and warnings through it.
 #pragma once
 
 #include <vector>
@@ -8,8 +9,10 @@
 
 namespace lvmd::config {
 
-// `root` is the mapping of the whole file. Reports errors and warnings there. The result is valid
-// only if there was no error.
+// If two classes have the same name, returns the later one and reports a warning.
+[[nodiscard]] std::vector<model::OptionClass> read_option_classes(Mapping& root);
+
+// The result is valid only if no error was reported.
 [[nodiscard]] std::vector<model::DeviceClass> read_device_classes(Mapping& root);
 
 }  // namespace lvmd::config

@@ -4,19 +4,19 @@
 
 namespace lvmd::config {
 
-void Findings::error(const Place& place, std::string_view reason) {
-  add(place, reason, Severity::kError);
+void Findings::error(const Location& location, std::string_view reason) {
+  add(location, reason, Severity::kError);
 }
 
-void Findings::warning(const Place& place, std::string_view reason) {
-  add(place, reason, Severity::kWarning);
+void Findings::warning(const Location& location, std::string_view reason) {
+  add(location, reason, Severity::kWarning);
 }
 
-void Findings::advice(const Place& place, std::string_view reason) {
-  add(place, reason, Severity::kAdvice);
+void Findings::advice(const Location& location, std::string_view reason) {
+  add(location, reason, Severity::kAdvice);
 }
 
-Result<std::vector<std::string>> Findings::conclude(bool strict) const {
+Result<std::vector<std::string>> Findings::to_result(bool strict) const {
   std::vector<std::string> errors;
   std::vector<std::string> warnings;
   const Severity fatal = strict ? Severity::kWarning : Severity::kError;
@@ -26,11 +26,11 @@ Result<std::vector<std::string>> Findings::conclude(bool strict) const {
   return warnings;
 }
 
-void Findings::add(const Place& place, std::string_view reason, Severity severity) {
-  const std::string key = place.key.empty() ? "" : place.key + ": ";
-  findings_.emplace(place.line,
-                    Finding{.text = fmt::format("{}:{}: {}{}", file_name_, place.line, key, reason),
-                            .severity = severity});
+void Findings::add(const Location& location, std::string_view reason, Severity severity) {
+  const std::string key = location.key.empty() ? "" : location.key + ": ";
+  findings_.emplace(location.line, Finding{.text = fmt::format("{}:{}: {}{}", file_name_,
+                                                               location.line, key, reason),
+                                           .severity = severity});
 }
 
 }  // namespace lvmd::config

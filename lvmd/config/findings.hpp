@@ -6,15 +6,15 @@
 #include <string_view>
 #include <vector>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::config {
 
-// A place in the file.
-struct Place {
+// A location in the configuration file.
+struct Location {
   // The first line is 1.
   int line = 1;
-  // The path of keys: "device-classes[1].thin-pool.name". Empty: the whole file.
+  // The path of keys, such as "device-classes[1].thin-pool.name". Empty for the whole file.
   std::string key;
 };
 
@@ -22,17 +22,18 @@ class Findings {
  public:
   explicit Findings(std::string_view file_name) : file_name_(file_name) {}
 
-  void error(const Place& place, std::string_view reason);
+  void error(const Location& location, std::string_view reason);
 
-  // For a setting that has no effect, or another effect than it appears to have.
-  void warning(const Place& place, std::string_view reason);
+  // Reports a setting that has no effect, or a surprising one.
+  void warning(const Location& location, std::string_view reason);
 
-  // A warning about a default. It is never an error, so that an upgrade does not invalidate a file.
-  void advice(const Place& place, std::string_view reason);
+  // Reports a warning that never counts as an error, even with `strict: true`. Use it for checks
+  // that a newer lvmd adds, so that an upgrade does not make a file invalid.
+  void advice(const Location& location, std::string_view reason);
 
-  // The warnings, or InvalidArgument with all errors. If `strict`, warnings count as errors. Errors
-  // and warnings are sorted by line and have the form "FILE:LINE: KEY: REASON".
-  [[nodiscard]] Result<std::vector<std::string>> conclude(bool strict) const;
+  // Returns the warnings, or InvalidArgument with all errors. If `strict`, warnings count as
+  // errors. Both are sorted by line and have the form "FILE:LINE: KEY: REASON".
+  [[nodiscard]] Result<std::vector<std::string>> to_result(bool strict) const;
 
  private:
   enum class Severity { kAdvice, kWarning, kError };
@@ -41,7 +42,7 @@ class Findings {
     Severity severity;
   };
 
-  void add(const Place& place, std::string_view reason, Severity severity);
+  void add(const Location& location, std::string_view reason, Severity severity);
 
   std::string file_name_;
   // The key is the line. Findings in the same line keep their order.

@@ -4,22 +4,132 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstddef>
+#include <ranges>
 #include <utility>
 #include <variant>
 
-#include "lvmd/config/nearest_key.hpp"
 #include "lvmd/config/node.hpp"
 
 namespace lvmd::config {
+namespace {
 
-Mapping::Mapping(const YAML::Node& node, Place place, Findings& findings)
-    : place_(std::move(place)),
+// The Levenshtein distance, computed one table row at a time.
+std::size_t distance(std::string_view a, std::string_view b) {
+  std::vector<std::size_t> row(b.size() + 1);
+  std::ranges::copy(std::views::iota(std::size_t{0}, row.size()), row.begin());
+  for (std::size_t i = 0; i < a.size(); ++i) {
+    std::size_t diagonal = row[0];
+    row[0] = i + 1;
+    for (std::size_t j = 0; j < b.size(); ++j) {
+      const std::size_t replaced = diagonal + (a[i] == b[j] ? 0 : 1);
+      diagonal = row[j + 1];
+      row[j + 1] = std::min({replaced, row[j] + 1, diagonal + 1});
+    }
+  }
+  return row.back();
+}
+
+}  // namespace
+
+std::optional<std::string> nearest_key(std::string_view misspelt,
+                                       const std::vector<std::string>& keys) {
+  const std::size_t limit = std::max<std::size_t>(2, misspelt.size() / 3);
+  const auto to_misspelt = [misspelt](const std::string& key) { return distance(misspelt, key); };
+  const auto nearest = std::ranges::min_element(keys, {}, to_misspelt);
+  if (nearest == keys.end() || to_misspelt(*nearest) > limit) return std::nullopt;
+  return *nearest;
+}
+
+namespace {
+
+// Limits the recursion if an anchor merges itself.
+constexpr int kMaxMergeDepth = 8;
+
+class EntryReader {
+ public:
+  EntryReader(const Location& location, Findings& findings)
+      : location_(location), findings_(findings) {}
+
+  void add(const YAML::Node& node, int merge_depth) {
+    const std::size_t first_of_node = entries_.size();
+    std::vector<Entry> merges;
+    for (const auto& pair : node) {
+      const int line = line_of(pair.first);
+      if (!pair.first.IsScalar()) {
+        findings_.error({.line = line, .key = location_.key}, expected("a key", pair.first));
+        continue;
+      }
+      const std::string& key = pair.first.Scalar();
+      if (key == "<<" && pair.first.Tag() != "!")
+        merges.push_back({.key = key, .line = line, .value = pair.second});
+      else
+        add({.key = key, .line = line, .value = pair.second}, first_of_node);
+    }
+    for (const Entry& merge : merges) add_merged(merge, merge_depth + 1);
+  }
+
+  std::vector<Entry> take() && { return std::move(entries_); }
+
+ private:
+  void add(Entry entry, std::size_t first_of_node) {
+    const auto earlier = std::ranges::find_if(
+        entries_, [&entry](const Entry& other) { return is_same_key(other.key, entry.key); });
+    if (earlier == entries_.end())
+      entries_.push_back(std::move(entry));
+    else if (earlier >= entries_.begin() + static_cast<std::ptrdiff_t>(first_of_node))
+      findings_.error(location_in(location_, entry.key, entry.line),
+                      fmt::format("is given twice; the first is on line {}", earlier->line));
+  }
+
+  // "<<: *anchor" or "<<: [*one, *two]".
+  void add_merged(const Entry& merge, int depth) {
+    const Location location = location_in(location_, merge.key, merge.line);
+    const bool is_list =
+        merge.value.IsSequence() &&
+        std::ranges::all_of(merge.value, [](const YAML::Node& n) { return n.IsMap(); });
+    if (depth > kMaxMergeDepth)
+      findings_.error(location, "merges mappings that are nested too deeply");
+    else if (merge.value.IsMap())
+      add(merge.value, depth);
+    else if (is_list)
+      for (const YAML::Node& part : merge.value) add(part, depth);
+    else
+      findings_.error(location, expected("a mapping or a list of mappings", merge.value));
+  }
+
+  const Location& location_;
+  Findings& findings_;
+  std::vector<Entry> entries_;
+};
+
+}  // namespace
+
+bool is_same_key(std::string_view a, std::string_view b) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
+  return std::ranges::equal(a, b, {}, lower, lower);
+}
+
+Location location_in(const Location& mapping, std::string_view key, int line) {
+  return {.line = line,
+          .key = mapping.key.empty() ? std::string{key} : fmt::format("{}.{}", mapping.key, key)};
+}
+
+std::vector<Entry> read_entries(const YAML::Node& node, const Location& location,
+                                Findings& findings) {
+  EntryReader reader{location, findings};
+  reader.add(node, 0);
+  return std::move(reader).take();
+}
+
+Mapping::Mapping(const YAML::Node& node, Location location, Findings& findings)
+    : location_(std::move(location)),
       findings_(&findings),
-      entries_(read_entries(node, place_, findings)) {}
+      entries_(read_entries(node, location_, findings)) {}
 
 std::optional<std::string> Mapping::text(std::string_view key) {
   const YAML::Node* const node = find(key);
-  return node == nullptr ? std::nullopt : text_of(*node, place_of(key));
+  return node == nullptr ? std::nullopt : text_of(*node, location_of(key));
 }
 
 std::optional<std::string> Mapping::required_text(std::string_view key) {
@@ -78,9 +188,9 @@ std::vector<ListItem> Mapping::items(std::string_view key) {
   const auto items = list(key);
   if (!items) return result;
   for (std::size_t i = 0; i < items->size(); ++i) {
-    Place place = place_of_item(key, i, (*items)[i]);
-    if (auto text = text_of((*items)[i], place))
-      result.push_back({.text = std::move(*text), .place = std::move(place)});
+    Location location = location_of_item(key, i, (*items)[i]);
+    if (auto text = text_of((*items)[i], location))
+      result.push_back({.text = std::move(*text), .location = std::move(location)});
   }
   return result;
 }
@@ -88,7 +198,7 @@ std::vector<ListItem> Mapping::items(std::string_view key) {
 std::optional<Mapping> Mapping::mapping(std::string_view key) {
   const YAML::Node* const node = find(key);
   if (node == nullptr) return std::nullopt;
-  if (node->IsMap()) return Mapping{*node, place_of(key), *findings_};
+  if (node->IsMap()) return Mapping{*node, location_of(key), *findings_};
   error(key, expected("a mapping", *node));
   return std::nullopt;
 }
@@ -99,34 +209,34 @@ std::optional<std::vector<Mapping>> Mapping::mappings(std::string_view key) {
   std::vector<Mapping> mappings;
   for (std::size_t i = 0; i < items->size(); ++i) {
     const YAML::Node& item = (*items)[i];
-    Place place = place_of_item(key, i, item);
+    Location location = location_of_item(key, i, item);
     if (item.IsMap())
-      mappings.emplace_back(item, std::move(place), *findings_);
+      mappings.emplace_back(item, std::move(location), *findings_);
     else
-      findings_->error(place, expected("a mapping", item));
+      findings_->error(location, expected("a mapping", item));
   }
   if (mappings.size() != items->size()) return std::nullopt;
   return mappings;
 }
 
 void Mapping::error(std::string_view key, std::string_view reason) const {
-  findings_->error(place_of(key), reason);
+  findings_->error(location_of(key), reason);
 }
 
 void Mapping::error(const ListItem& item, std::string_view reason) const {
-  findings_->error(item.place, reason);
+  findings_->error(item.location, reason);
 }
 
 void Mapping::advice(std::string_view key, std::string_view reason) const {
-  findings_->advice(place_of(key), reason);
+  findings_->advice(location_of(key), reason);
 }
 
 void Mapping::warning(std::string_view key, std::string_view reason) const {
-  findings_->warning(place_of(key), reason);
+  findings_->warning(location_of(key), reason);
 }
 
 void Mapping::warning(const ListItem& item, std::string_view reason) const {
-  findings_->warning(item.place, reason);
+  findings_->warning(item.location, reason);
 }
 
 void Mapping::report_unknown_keys() const {
@@ -158,29 +268,31 @@ std::optional<std::vector<YAML::Node>> Mapping::list(std::string_view key) {
   return std::nullopt;
 }
 
-Place Mapping::place_of(std::string_view key) const {
+Location Mapping::location_of(std::string_view key) const {
   const auto found = std::ranges::find_if(
       entries_, [key](const Entry& entry) { return is_same_key(entry.key, key); });
-  return place_in(place_, key, found == entries_.end() ? place_.line : found->line);
+  return location_in(location_, key, found == entries_.end() ? location_.line : found->line);
 }
 
-Place Mapping::place_of_item(std::string_view key, std::size_t index,
-                             const YAML::Node& item) const {
-  Place place = place_of(key);
-  place.key += fmt::format("[{}]", index);
-  place.line = line_of(item);
-  return place;
+Location Mapping::location_of_item(std::string_view key, std::size_t index,
+                                   const YAML::Node& item) const {
+  Location location = location_of(key);
+  location.key += fmt::format("[{}]", index);
+  location.line = line_of(item);
+  return location;
 }
 
-std::optional<std::string> Mapping::text_of(const YAML::Node& node, const Place& place) const {
+std::optional<std::string> Mapping::text_of(const YAML::Node& node,
+                                            const Location& location) const {
   if (!node.IsScalar()) {
-    findings_->error(place, expected("text", node));
+    findings_->error(location, expected("text", node));
     return std::nullopt;
   }
   const Scalar value = resolve(node);
-  if (is_shown_as_written(value, node.Scalar())) return node.Scalar();
+  if (is_canonical_spelling(value, node.Scalar())) return node.Scalar();
   const std::string_view kind = std::holds_alternative<bool>(value) ? "a boolean" : "a number";
-  findings_->error(place, fmt::format("{} is {} in YAML: put it in quotes", node.Scalar(), kind));
+  findings_->error(location,
+                   fmt::format("{} is {} in YAML: put it in quotes", node.Scalar(), kind));
   return std::nullopt;
 }
 

@@ -1,26 +1,16 @@
+config_deps = [model_dep, paths_dep, yaml_dep]
 config = static_library(
   'config',
-  'command_argument.cpp',
   'config.cpp',
   'config_file.cpp',
-  'csi_reader.cpp',
   'device_class_reader.cpp',
-  'entries.cpp',
   'findings.cpp',
   'mapping.cpp',
   'metrics_address.cpp',
-  'nearest_key.cpp',
   'node.cpp',
-  'option_class_reader.cpp',
   'option_rules.cpp',
   'reload.cpp',
-  'roots.cpp',
-  'scalar.cpp',
-  'second_document.cpp',
-  'transfers_reader.cpp',
-  include_directories: root,
-  implicit_include_directories: false,
-  dependencies: [model_dep, yaml_dep],
+  dependencies: config_deps,
+  kwargs: module_options,
 )
-# No header that other modules include needs yaml-cpp.
-config_dep = declare_dependency(link_with: config, dependencies: [model_dep])
+config_dep = declare_dependency(link_with: config, dependencies: config_deps)

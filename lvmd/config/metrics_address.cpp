@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "lvmd/base/parse_number.hpp"
+#include "lib/base/parse_number.hpp"
 
 namespace lvmd::config {
 namespace {

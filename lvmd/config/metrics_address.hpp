@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::config {
 
@@ -19,11 +19,11 @@ struct MetricsAddress {
   friend bool operator==(const MetricsAddress&, const MetricsAddress&) = default;
 };
 
-// Parses "unix:/run/x.sock", "127.0.0.1:9099", "[::1]:9099" or "localhost:9099". InvalidArgument
-// with the reason for any other text, in particular for addresses that other hosts can reach.
+// Parses "unix:/run/x.sock", "127.0.0.1:9099", "[::1]:9099" or "localhost:9099". Returns
+// InvalidArgument for other forms, and for addresses that other hosts can reach.
 [[nodiscard]] Result<MetricsAddress> parse_metrics_address(std::string_view text);
 
-// The text form, with a numeric host: "127.0.0.1:9099". parse_metrics_address() accepts it.
+// The inverse of parse_metrics_address(), with a numeric host: "127.0.0.1:9099".
 [[nodiscard]] std::string to_string(const MetricsAddress& address);
 
 }  // namespace lvmd::config

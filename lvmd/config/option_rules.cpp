@@ -7,12 +7,35 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 
 #include "lvmd/model/lvcreate_arguments.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::config {
+Status check_command_argument(std::string_view argument) {
+  if (argument.empty()) return fail(Code::kInvalidArgument, "is empty");
+  if (argument.contains(' '))
+    return fail(Code::kInvalidArgument,
+                "\"{}\" contains a space: write each argument as a separate list item", argument);
+  if (!std::ranges::all_of(argument, [](char c) { return c > ' ' && c <= '~'; }))
+    return fail(Code::kInvalidArgument, "\"{}\" contains a character that is not printable ASCII",
+                argument);
+  if (argument.find_first_of("\"'\\") != std::string_view::npos)
+    return fail(Code::kInvalidArgument, "{} contains a quote or a backslash", argument);
+  if (argument.starts_with('#'))
+    return fail(Code::kInvalidArgument, "\"{}\" begins with '#', which starts a comment in LVM",
+                argument);
+  return {};
+}
+
+std::vector<ListItem> read_command_arguments(Mapping& mapping, std::string_view key) {
+  std::vector<ListItem> items = mapping.items(key);
+  for (const ListItem& item : items)
+    if (const Status valid = check_command_argument(item.text); !valid)
+      mapping.error(item, valid.error().message);
+  return items;
+}
+
 namespace {
 
 using model::ArgumentKind;
@@ -23,11 +46,10 @@ struct Rule {
   std::string_view reason;
 };
 
-constexpr std::string_view kGiven = "is set by lvmd, and LVM accepts it only once";
+constexpr std::string_view kSetByLvmd = "is set by lvmd, and LVM accepts it only once";
 constexpr std::string_view kNoVolume = "creates no volume";
 constexpr std::string_view kDevices =
-    "changes which devices LVM uses, unknown to lvmd: set them in lvm.conf or with "
-    "lvmdevices";
+    "changes which devices LVM uses: select them in lvm.conf or with lvmdevices";
 constexpr std::string_view kSettings =
     "changes settings that lvmd relies on: set them in lvm.conf, or in a profile for "
     "--commandprofile";
@@ -36,20 +58,20 @@ constexpr std::array kRefused = {
     Rule{"config", kSettings},
     Rule{"devices", kDevices},
     Rule{"devicesfile", kDevices},
-    Rule{"extents", kGiven},
+    Rule{"extents", kSetByLvmd},
     Rule{"help", kNoVolume},
     Rule{"longhelp", kNoVolume},
-    Rule{"name", kGiven},
-    Rule{"size", kGiven},
+    Rule{"name", kSetByLvmd},
+    Rule{"size", kSetByLvmd},
     Rule{"snapshot", "creates a snapshot instead of a volume"},
     Rule{"test", kNoVolume},
     Rule{"thinpool", "is set by lvmd for classes of type thin"},
     Rule{"version", kNoVolume},
-    Rule{"virtualsize", kGiven},
+    Rule{"virtualsize", kSetByLvmd},
 };
 
-constexpr std::array kDoubtful = {
-    Rule{"nolocking", "allows other programs to change the volume group at the same time"},
+constexpr std::array kQuestionable = {
+    Rule{"nolocking", "allows other processes to change the volume group at the same time"},
     Rule{"noudevsync", "allows a call to return before the volume's device node exists"},
     Rule{"reportformat", "has no effect: lvmd does not show lvcreate's output"},
 };
@@ -66,8 +88,8 @@ bool is_any_of(std::string_view value, std::initializer_list<std::string_view> v
   return std::ranges::find(values, value) != values.end();
 }
 
-// The reason why lvmd does not accept this value of the option; absent if it does.
-std::optional<std::string_view> refused_value(const LvcreateArgument& argument, OptionsOf target) {
+// Returns the reason if lvmd rejects this value of the option.
+std::optional<std::string_view> refused_value(const LvcreateArgument& argument, ClassKind target) {
   if (is_any_of(argument.option, {"activate", "available"}) && is_inactive(argument.value))
     return "leaves the volume inactive";
   if (argument.option == "driverloaded" && argument.value == "n")
@@ -76,7 +98,7 @@ std::optional<std::string_view> refused_value(const LvcreateArgument& argument, 
     return "adds a tag that begins with lvmd.v1:, which lvmd reserves";
   const bool makes_thin =
       argument.option == "thin" || (argument.option == "type" && argument.value == "thin");
-  if (makes_thin && target == OptionsOf::kThickClass) return "needs a class of type thin";
+  if (makes_thin && target == ClassKind::kThickClass) return "needs a class of type thin";
   if (argument.option == "type" &&
       is_any_of(argument.value, {"snapshot", "thin-pool", "cache-pool", "vdo-pool"}))
     return "creates a volume that callers cannot use";
@@ -84,18 +106,18 @@ std::optional<std::string_view> refused_value(const LvcreateArgument& argument, 
 }
 
 void check_option(const Mapping& mapping, const ListItem& item, const LvcreateArgument& argument,
-                  OptionsOf target) {
+                  ClassKind target) {
   if (const Rule* const refused = find_rule(kRefused, argument.option))
     mapping.error(item, fmt::format("{} (--{}) {}", item.text, argument.option, refused->reason));
   else if (const auto reason = refused_value(argument, target))
     mapping.error(item, fmt::format("--{}={} {}", argument.option, argument.value, *reason));
-  else if (const Rule* const doubtful = find_rule(kDoubtful, argument.option))
+  else if (const Rule* const doubtful = find_rule(kQuestionable, argument.option))
     mapping.warning(item,
                     fmt::format("{} (--{}) {}", item.text, argument.option, doubtful->reason));
 }
 
-void check_operand(const Mapping& mapping, const ListItem& item, OptionsOf target) {
-  if (target == OptionsOf::kThinClass)
+void check_operand(const Mapping& mapping, const ListItem& item, ClassKind target) {
+  if (target == ClassKind::kThinClass)
     mapping.error(item,
                   fmt::format("{} is not an option, and thin volumes accept no PVs", item.text));
   else if (!item.text.starts_with('/') && !item.text.starts_with('@'))
@@ -112,7 +134,7 @@ std::vector<std::string> texts(const std::vector<ListItem>& items) {
 
 }  // namespace
 
-void check_options(const Mapping& mapping, const std::vector<ListItem>& items, OptionsOf target) {
+void check_options(const Mapping& mapping, const std::vector<ListItem>& items, ClassKind target) {
   const std::vector<std::string> arguments = texts(items);
   for (const LvcreateArgument& parsed : model::parse_lvcreate_arguments(arguments)) {
     const ListItem& item = items[parsed.index];
@@ -126,10 +148,9 @@ void check_options(const Mapping& mapping, const std::vector<ListItem>& items, O
     else if (item.text == "--")
       mapping.error(item, "-- ends the options, but lvmd appends more of them");
     else
-      mapping.warning(item,
-                      fmt::format("{} is unknown to lvmd, or lacks its value: lvmd offers all "
-                                  "free space, whatever this option does",
-                                  item.text));
+      mapping.warning(item, fmt::format("{} is unknown to lvmd, or lacks its value: the reported "
+                                        "capacity does not account for it",
+                                        item.text));
   }
 }
 

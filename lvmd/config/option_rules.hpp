@@ -2,21 +2,30 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
+#include "lib/base/result.hpp"
 #include "lvmd/config/mapping.hpp"
 
 namespace lvmd::config {
 
-// The user of the options. An option class can be used with thick and thin classes.
-enum class OptionsOf : std::uint8_t { kThickClass, kThinClass, kOptionClass };
+// Returns InvalidArgument unless liblvm2cmd parses `argument` as exactly one argument. The library
+// splits a command at spaces, removes quotes, and treats a leading '#' as the start of a comment
+// (lvm_split in tools/lvmcmdline.c of lvm2).
+[[nodiscard]] Status check_command_argument(std::string_view argument);
 
-// Reports an error for each option with which a create would always fail, or would do something
-// else than create the volume [P-CFG-40]. Reports a warning for each option with a doubtful effect
-// [P-CFG-41, P-CFG-42].
-void check_options(const Mapping& mapping, const std::vector<ListItem>& items, OptionsOf target);
+// Reads the list at `key` and reports each item that fails check_command_argument().
+[[nodiscard]] std::vector<ListItem> read_command_arguments(Mapping& mapping, std::string_view key);
 
-// The item that sets lvcreate's option `name` ("stripes"), in any spelling. Null if there is none.
+// The kind of class that has the options. An option class can apply to thick and thin volumes.
+enum class ClassKind : std::uint8_t { kThickClass, kThinClass, kOptionClass };
+
+// Reports an error for each option that would make lvcreate fail or not create the requested volume
+// [P-CFG-40]. Reports a warning for each questionable option [P-CFG-41, P-CFG-42].
+void check_options(const Mapping& mapping, const std::vector<ListItem>& items, ClassKind target);
+
+// Returns the item that sets the lvcreate option `name` ("stripes") in any spelling, or null.
 [[nodiscard]] const ListItem* find_option(const std::vector<ListItem>& items,
                                           std::string_view name);
 

@@ -12,30 +12,29 @@
 namespace lvmd::config {
 namespace {
 
-// Keeps the running value, and adds a warning when the file has another one.
+// Keeps the current value, and adds a warning if the file has a different one.
 template <typename Value>
 void keep(std::string_view key, Value& value, const Value& running,
           std::vector<std::string>& warnings) {
   if (value == running) return;
-  warnings.push_back(fmt::format(
-      "{} has changed and needs a restart; until then the old value stays in force", key));
+  warnings.push_back(
+      fmt::format("{} has changed and needs a restart; until then lvmd uses the old value", key));
   value = running;
 }
 
-// Adds the differences between two lists of classes.
 template <typename Class>
 void compare(const std::vector<Class>& before, const std::vector<Class>& after,
              std::vector<std::string>& changes) {
   for (const Class& now : after) {
     const auto found = std::ranges::find(before, now.name, &Class::name);
     if (found == before.end())
-      changes.push_back(fmt::format("{} new", now.name));
+      changes.push_back(fmt::format("{} added", now.name));
     else if (!(*found == now))
       changes.push_back(fmt::format("{} changed", now.name));
   }
   for (const Class& old : before)
     if (std::ranges::find(after, old.name, &Class::name) == after.end())
-      changes.push_back(fmt::format("{} gone", old.name));
+      changes.push_back(fmt::format("{} removed", old.name));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "lvmd/ipc/channel.hpp"
 
 #include <poll.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -10,6 +11,20 @@
 #include <cstring>
 
 namespace lvmd::ipc {
+
+void wipe(std::string& text) {
+  ::explicit_bzero(text.data(), text.size());
+  text.clear();
+}
+
+void wipe(v1::Credentials& credentials) {
+  for (std::string* const secret :
+       {credentials.mutable_password(), credentials.mutable_access_key_id(),
+        credentials.mutable_secret_access_key(), credentials.mutable_session_token(),
+        credentials.mutable_rest_user(), credentials.mutable_rest_password()})
+    wipe(*secret);
+}
+
 namespace {
 
 constexpr std::size_t kHeaderSize = 4;
@@ -27,7 +42,6 @@ Result<bool> wait(int fd, short events, int milliseconds) {
   }
 }
 
-// Adds `fds` to the control data of `header`.
 void attach(msghdr& header, ControlBuffer& control, std::span<const int> fds) {
   if (fds.empty()) return;
   header.msg_control = control.bytes.data();
@@ -51,7 +65,7 @@ void collect(msghdr& header, std::vector<UniqueFd>& fds) {
   }
 }
 
-// Reads exactly `size` bytes. False: the peer closed the socket before the first byte.
+// Reads exactly `size` bytes. Returns false if the peer closed the socket before the first byte.
 Result<bool> read_exactly(int fd, char* data, std::size_t size, std::vector<UniqueFd>& fds) {
   std::size_t done = 0;
   while (done < size) {
@@ -77,7 +91,7 @@ Result<bool> read_exactly(int fd, char* data, std::size_t size, std::vector<Uniq
       return fail(Code::kInvalidArgument, "a frame has more than {} descriptors", kMaxFdsPerFrame);
     if (got == 0) {
       if (done == 0) return false;
-      return fail(Code::kUnavailable, "the channel ended within a frame");
+      return fail(Code::kUnavailable, "the peer closed the channel in the middle of a message");
     }
     done += static_cast<std::size_t>(got);
   }
@@ -115,11 +129,11 @@ Status send_all(int socket, std::string& bytes, std::span<const int> fds) {
 
 Status Channel::send(const google::protobuf::MessageLite& message, std::span<const int> fds) {
   if (fds.size() > kMaxFdsPerFrame)
-    return fail(Code::kInternal, "{} descriptors in one frame, at most {} are allowed", fds.size(),
-                kMaxFdsPerFrame);
+    return fail(Code::kInternal, "cannot send {} file descriptors, at most {} are allowed",
+                fds.size(), kMaxFdsPerFrame);
   std::string bytes(kHeaderSize, '\0');
   if (!message.AppendToString(&bytes) || bytes.size() - kHeaderSize > kMaxFrameSize)
-    return fail(Code::kInternal, "a {} of {} bytes does not fit into a frame",
+    return fail(Code::kInternal, "a {} message of {} bytes does not fit into a frame",
                 message.GetTypeName(), bytes.size());
   const auto size = static_cast<std::uint32_t>(bytes.size() - kHeaderSize);
   for (unsigned i = 0; i < kHeaderSize; ++i)
@@ -140,13 +154,14 @@ Result<std::optional<Frame>> Channel::receive_frame() {
   for (unsigned i = 0; i < kHeaderSize; ++i)
     size |= static_cast<std::uint32_t>(static_cast<unsigned char>(header[i])) << (8 * i);
   if (size > kMaxFrameSize)
-    return fail(Code::kInvalidArgument, "a frame of {} bytes, at most {} are allowed", size,
-                kMaxFrameSize);
+    return fail(Code::kInvalidArgument, "a received frame has {} bytes, at most {} are allowed",
+                size, kMaxFrameSize);
   frame.payload.resize(size);
   if (size == 0) return frame;
   ASSIGN_OR_RETURN(const auto rest,
                    read_exactly(socket_.get(), frame.payload.data(), size, frame.fds));
-  if (!rest) return fail(Code::kUnavailable, "the channel ended within a frame");
+  if (!rest)
+    return fail(Code::kUnavailable, "the peer closed the channel in the middle of a message");
   return frame;
 }
 

@@ -1,9 +1,9 @@
-// One end of a socketpair that carries protobuf messages and descriptors between two processes of
-// one lvmd.
+// A channel is one end of a socketpair that carries protobuf messages and file descriptors between
+// two processes of lvmd.
 //
-// A frame is a 4-byte little-endian length and one message of this length. Descriptors go with the
-// first byte of a frame. After any Error, the channel is unusable. A frame can contain credentials:
-// the functions leave no copy of its bytes in memory.
+// Each message is sent as a frame: a 4-byte little-endian length, then the message. File
+// descriptors accompany the first byte of a frame. After any error, the channel is unusable. A
+// frame can contain credentials, so the channel zeroes its buffer after sending or parsing one.
 #pragma once
 
 #include <google/protobuf/message_lite.h>
@@ -16,13 +16,18 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/ipc/wipe.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/this_process.hpp"
+#include "lib/base/unique_fd.hpp"
+#include "lvmd/v1/transfer.pb.h"
 
 namespace lvmd::ipc {
 
-// A group of 10,000 volumes takes about 3 MB.
+// Zeroes and clears a secret after its last use [P-XFER-5]. Does not affect copies.
+void wipe(std::string& text);
+void wipe(v1::Credentials& credentials);
+
+// The limits of one frame. The state of a volume group with 10,000 volumes takes about 3 MB.
 inline constexpr std::size_t kMaxFrameSize = std::size_t{64} << 20U;
 inline constexpr std::size_t kMaxFdsPerFrame = 8;
 
@@ -38,44 +43,43 @@ class Channel {
   // `socket` is a connected SOCK_STREAM socket of AF_UNIX, blocking or non-blocking.
   explicit Channel(UniqueFd socket) : socket_(std::move(socket)) {}
 
-  // For poll(): readable if a frame has begun or the peer has closed its end.
+  // For poll(): readable if data has arrived or the peer has closed its end.
   [[nodiscard]] int fd() const { return socket_.get(); }
   [[nodiscard]] explicit operator bool() const { return static_cast<bool>(socket_); }
   [[nodiscard]] UniqueFd release() { return std::move(socket_); }
 
-  // Blocks until the frame is sent. Unavailable if the peer has closed its end. The caller keeps
-  // the ownership of `fds`.
+  // Blocks until the frame is sent. Returns Unavailable if the peer has closed its end. The caller
+  // still owns `fds`.
   [[nodiscard]] Status send(const google::protobuf::MessageLite& message,
                             std::span<const int> fds = {});
 
-  // Blocks until a whole frame is received. nullopt: the peer closed its end between two frames.
-  // Unavailable if it closed its end within a frame. InvalidArgument if the frame is too long or
-  // has too many descriptors.
+  // Blocks until a whole frame is received. Returns nullopt if the peer closed its end between two
+  // frames, and Unavailable if it did so in the middle of one. Returns InvalidArgument if the frame
+  // is too long or has too many file descriptors.
   [[nodiscard]] Result<std::optional<Frame>> receive_frame();
 
-  // As receive_frame(), parsed. InvalidArgument if the payload is not a Message.
   template <typename Message>
   struct Received {
     Message message;
     std::vector<UniqueFd> fds;
   };
+  // Like receive_frame(), but also parses the payload. Returns InvalidArgument if that fails.
   template <typename Message>
   [[nodiscard]] Result<std::optional<Received<Message>>> receive();
 
-  // Blocks for at most `limit`. True: a frame has begun or the peer has closed its end.
+  // Blocks for at most `limit`. Returns true if data has arrived or the peer has closed its end.
   [[nodiscard]] Result<bool> wait_readable(std::chrono::milliseconds limit) const;
 
-  // Ends both directions. A thread that blocks in receive() returns with the end of the channel.
+  // Shuts down both directions. A thread that is blocked in receive() sees the end of the stream.
   void shutdown();
 
  private:
   UniqueFd socket_;
 };
 
-// True if the descriptor is a socket, and so can be the end of a channel.
 [[nodiscard]] bool is_socket(int fd);
 
-// Two connected ends. The descriptors are close-on-exec.
+// Creates two connected channels. Their file descriptors are close-on-exec.
 [[nodiscard]] Result<std::pair<Channel, Channel>> make_pair();
 
 template <typename Message>
@@ -87,9 +91,17 @@ Result<std::optional<Channel::Received<Message>>> Channel::receive() {
   const bool parsed = received.message.ParseFromString(frame->payload);
   wipe(frame->payload);
   if (!parsed)
-    return fail(Code::kInvalidArgument, "a frame of {} bytes is not a {}", size,
+    return fail(Code::kInvalidArgument, "a frame of {} bytes is not a valid {} message", size,
                 Message().GetTypeName());
   return received;
+}
+
+// Like Channel::receive(), but returns free heap memory to the kernel if the channel stays idle.
+template <typename Message>
+[[nodiscard]] auto receive_or_trim(Channel& channel) {
+  if (const auto readable = channel.wait_readable(kIdleBeforeTrim); readable && !*readable)
+    trim_heap();
+  return channel.receive<Message>();
 }
 
 }  // namespace lvmd::ipc

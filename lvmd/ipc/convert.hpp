@@ -1,9 +1,9 @@
-// Converts between lvmd/model and protobuf. from_proto() returns InvalidArgument if a message
-// breaks a rule of the model; the error names the object. Pure.
+// Converts between the types of lvmd/model and their protobuf messages. from_proto() validates the
+// message and returns InvalidArgument if it is invalid. All functions are pure.
 #pragma once
 
 #include "internal/model.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 
@@ -13,7 +13,6 @@ namespace lvmd::ipc {
 [[nodiscard]] internal::ClassCatalog to_proto(const model::ClassCatalog& catalog);
 [[nodiscard]] internal::LogicalVolume to_proto(const model::LogicalVolume& lv);
 [[nodiscard]] internal::VgState to_proto(const model::VgState& state);
-// All fields but the volumes.
 [[nodiscard]] internal::VolumeGroup to_proto_without_volumes(const model::VolumeGroup& group);
 
 // An unknown code becomes Internal.
@@ -21,7 +20,7 @@ namespace lvmd::ipc {
 [[nodiscard]] Result<model::ClassCatalog> from_proto(const internal::ClassCatalog& catalog);
 [[nodiscard]] Result<model::LogicalVolume> from_proto(const internal::LogicalVolume& from);
 [[nodiscard]] Result<model::VolumeGroup> from_proto(const internal::VolumeGroup& from);
-// InvalidArgument for a state with a change: StateReader applies it.
+// Rejects an incremental update with InvalidArgument. Use StateReader for those.
 [[nodiscard]] Result<model::VgState> from_proto(const internal::VgState& from);
 
 }  // namespace lvmd::ipc

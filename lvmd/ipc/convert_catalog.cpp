@@ -8,7 +8,7 @@
 namespace lvmd::ipc {
 namespace {
 
-// In this form, NaN is false too.
+// Also false for NaN.
 bool is_percent(double value) { return value > 0 && value <= 100; }
 
 Result<model::ThinPoolTarget> thin_pool_from(const internal::ThinPoolTarget& from,
@@ -26,9 +26,9 @@ Result<model::ThinPoolTarget> thin_pool_from(const internal::ThinPoolTarget& fro
 }
 
 Result<model::DeviceClass> device_class_from(const internal::DeviceClass& from) {
-  if (from.name().empty()) return fail(Code::kInvalidArgument, "device class without a name");
+  if (from.name().empty()) return fail(Code::kInvalidArgument, "a device class has no name");
   if (from.volume_group().empty())
-    return fail(Code::kInvalidArgument, "device class {} without a volume group", from.name());
+    return fail(Code::kInvalidArgument, "device class {} has no volume group", from.name());
   model::DeviceClass to{
       .name = from.name(),
       .volume_group = from.volume_group(),
@@ -40,7 +40,7 @@ Result<model::DeviceClass> device_class_from(const internal::DeviceClass& from) 
   };
   const auto erase = model::parse_erase(from.erase());
   if (!erase && !from.erase().empty())
-    return fail(Code::kInvalidArgument, "device class {} has an invalid erase", from.name());
+    return fail(Code::kInvalidArgument, "device class {} has an invalid erase mode", from.name());
   to.erase = erase.value_or(model::Erase::kNone);
   if (from.erase_rate_mib() != 0) to.erase_rate_mib = from.erase_rate_mib();
   if (from.has_thin_pool()) {

@@ -8,7 +8,7 @@
 namespace lvmd::ipc {
 namespace {
 
-// The values of an enum of the model and of its counterpart.
+// Pairs each value of a model enum with the value of its protobuf enum.
 template <typename Ours, typename Theirs, std::size_t kCount>
 using EnumTable = std::array<std::pair<Ours, Theirs>, kCount>;
 
@@ -36,7 +36,7 @@ constexpr EnumTable<model::Redundancy, internal::Redundancy, 3> kRedundancies{{
     {model::Redundancy::kDegraded, internal::REDUNDANCY_DEGRADED},
 }};
 
-// 0, the unspecified value of each enum, if the table has no such value.
+// Returns 0, the unspecified value of every protobuf enum, if the table has no such value.
 template <typename Ours, typename Theirs, std::size_t kCount>
 Theirs theirs_of(const EnumTable<Ours, Theirs, kCount>& table, std::optional<Ours> value) {
   for (const auto& [ours, theirs] : table)
@@ -53,7 +53,7 @@ std::optional<Ours> ours_of(const EnumTable<Ours, Theirs, kCount>& table, Theirs
 
 internal::MetadataCopies copies_to_proto(const model::MetadataCopies& from) {
   internal::MetadataCopies to;
-  to.set_longest_text_bytes(from.longest_text.value);
+  to.set_longest_text_bytes(from.max_text_size.value);
   to.set_free_bytes(from.free.value);
   if (from.damaged)
     to.mutable_damaged()->mutable_copies()->Assign(from.damaged->begin(), from.damaged->end());
@@ -61,7 +61,7 @@ internal::MetadataCopies copies_to_proto(const model::MetadataCopies& from) {
 }
 
 model::MetadataCopies copies_from_proto(const internal::MetadataCopies& from) {
-  model::MetadataCopies to{.longest_text = {from.longest_text_bytes()},
+  model::MetadataCopies to{.max_text_size = {from.longest_text_bytes()},
                            .free = {from.free_bytes()}};
   if (from.has_damaged())
     to.damaged.emplace(from.damaged().copies().begin(), from.damaged().copies().end());
@@ -122,7 +122,7 @@ internal::LogicalVolume to_proto(const model::LogicalVolume& lv) {
 }
 
 Result<model::LogicalVolume> from_proto(const internal::LogicalVolume& from) {
-  if (from.name().empty()) return fail(Code::kInvalidArgument, "a volume without a name");
+  if (from.name().empty()) return fail(Code::kInvalidArgument, "a volume has no name");
   const auto role = ours_of(kRoles, from.role());
   if (!role)
     return fail(Code::kInvalidArgument, "volume {}: unknown role {}", from.name(),
@@ -197,7 +197,7 @@ internal::VolumeGroup to_proto_without_volumes(const model::VolumeGroup& group) 
 
 Result<model::VolumeGroup> from_proto(const internal::VolumeGroup& from) {
   if (from.name().empty() || from.extent_size_bytes() == 0)
-    return fail(Code::kInvalidArgument, "a volume group without a name or an extent size");
+    return fail(Code::kInvalidArgument, "a volume group has no name or no extent size");
   model::VolumeGroup to{
       .id = from.id(),
       .name = from.name(),
@@ -218,8 +218,8 @@ Result<model::VolumeGroup> from_proto(const internal::VolumeGroup& from) {
     ASSIGN_OR_RETURN(auto converted, from_proto(lv));
     // find() requires the order.
     if (!to.logical_volumes.empty() && !(to.logical_volumes.back().name < converted.name))
-      return fail(Code::kInvalidArgument, "the volumes of {} are not sorted at {}", to.name,
-                  converted.name);
+      return fail(Code::kInvalidArgument, "the volumes of VG {} are not sorted: {} is out of order",
+                  to.name, converted.name);
     to.logical_volumes.push_back(std::move(converted));
   }
   return to;
@@ -241,14 +241,14 @@ internal::VgState to_proto(const model::VgState& state) {
 }
 
 Result<model::VgState> from_proto(const internal::VgState& from) {
-  if (from.name().empty()) return fail(Code::kInvalidArgument, "a state without a name");
+  if (from.name().empty()) return fail(Code::kInvalidArgument, "a volume group state has no name");
   model::VgState to{
       .name = from.name(), .observed_at = {from.observed_at()}, .group = std::unexpected(Error{})};
   switch (from.group_case()) {
     case internal::VgState::kVolumeGroup: {
       ASSIGN_OR_RETURN(auto group, from_proto(from.volume_group()));
       if (group.name != from.name())
-        return fail(Code::kInvalidArgument, "the state of {} contains group {}", from.name(),
+        return fail(Code::kInvalidArgument, "the state of VG {} describes VG {}", from.name(),
                     group.name);
       to.group = std::move(group);
       return to;
@@ -257,12 +257,12 @@ Result<model::VgState> from_proto(const internal::VgState& from) {
       to.group = std::unexpected(from_proto(from.unavailable()));
       return to;
     case internal::VgState::kChange:
-      return fail(Code::kInvalidArgument, "the state of {} is a change of an unknown one",
+      return fail(Code::kInvalidArgument, "expected the full state of VG {}, got an update",
                   from.name());
     case internal::VgState::GROUP_NOT_SET:
       break;
   }
-  return fail(Code::kInvalidArgument, "the state of {} is empty", from.name());
+  return fail(Code::kInvalidArgument, "the state of VG {} is empty", from.name());
 }
 
 }  // namespace lvmd::ipc

@@ -1,17 +1,17 @@
-// Converts kubelet's targets between lvmd/model and protobuf. Pure.
+// Converts kubelet's target paths and root directory to and from protobuf messages.
 #pragma once
 
 #include "internal/mount.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/model/kubelet_target.hpp"
+#include "lib/base/result.hpp"
+#include "lvmd/filesystem/paths/kubelet_target.hpp"
 
 namespace lvmd::ipc {
 
-[[nodiscard]] internal::KubeletTarget to_proto(const model::KubeletTarget& target);
-[[nodiscard]] internal::KubeletRoot to_proto(const model::KubeletRoot& root);
+[[nodiscard]] internal::KubeletTarget to_proto(const filesystem::KubeletTarget& target);
+[[nodiscard]] internal::KubeletRoot to_proto(const filesystem::KubeletRoot& root);
 
-// InvalidArgument, naming the part, if the target is not valid (check_kubelet_target()).
-[[nodiscard]] Result<model::KubeletTarget> from_proto(const internal::KubeletTarget& target);
-[[nodiscard]] model::KubeletRoot from_proto(const internal::KubeletRoot& root);
+// Returns InvalidArgument if the target fails check_kubelet_target().
+[[nodiscard]] Result<filesystem::KubeletTarget> from_proto(const internal::KubeletTarget& target);
+[[nodiscard]] filesystem::KubeletRoot from_proto(const internal::KubeletRoot& root);
 
 }  // namespace lvmd::ipc

@@ -1,14 +1,13 @@
-ipc_deps = [model_dep, internal_proto_dep]
+ipc_deps = [model_dep, paths_dep, internal_proto_dep]
 ipc = static_library(
   'ipc',
   'channel.cpp',
   'convert_catalog.cpp',
-  'convert_kubelet.cpp',
   'convert_state.cpp',
+  'kubelet.cpp',
   'program.cpp',
   'state_stream.cpp',
   'version.cpp',
-  'wipe.cpp',
   dependencies: ipc_deps,
   kwargs: module_options,
 )

@@ -1,4 +1,4 @@
-// Requests that were sent to another process and wait for the reply with their number.
+// Matches the replies of another process to the pending requests by request number.
 #pragma once
 
 #include <cstdint>
@@ -8,19 +8,19 @@
 #include <optional>
 #include <utility>
 
-#include "lvmd/base/clock.hpp"
+#include "lib/base/clock.hpp"
 
 namespace lvmd::ipc {
 
-// Thread-safe. Callbacks are called once each, without a lock held.
+// Thread-safe. Calls each callback once, without holding a lock.
 template <typename Reply>
 class PendingReplies {
  public:
   using Callback = std::function<void(const Reply&)>;
 
-  // The number for the request; `done` gets the reply with that number. Call it before the request
-  // is sent. Absent after end(): then `done` has been called with what end() was given. A number is
-  // not used again, not even by the next process of the same program.
+  // Registers `done` for a reply and returns the request number. Call it before sending the
+  // request. After end(), it calls `done` at once with the reply passed to end() and returns
+  // nullopt. Numbers are never reused, even after the process restarts.
   [[nodiscard]] std::optional<std::uint64_t> add(Callback done) {
     std::unique_lock lock{mutex_};
     if (!end_) {
@@ -33,7 +33,7 @@ class PendingReplies {
     return std::nullopt;
   }
 
-  // False when no request with that number waits.
+  // Passes `reply` to the callback of the request. Returns false if no such request is pending.
   bool complete(std::uint64_t number, const Reply& reply) {
     Callback done;
     {
@@ -46,7 +46,7 @@ class PendingReplies {
     return true;
   }
 
-  // Completes every request, present and future, with `reply`.
+  // Completes all pending and future requests with `reply`. Call it when the other process ends.
   void end(const Reply& reply) {
     std::map<std::uint64_t, Callback> ended;
     {

@@ -7,9 +7,8 @@
 #include <exception>
 #include <optional>
 
-#include "lvmd/base/heap.hpp"
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/this_process.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/this_process.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/version.hpp"
 
@@ -22,7 +21,6 @@ bool is_option(std::string_view argument) {
   return argument == "--help" || argument == "--version";
 }
 
-// Returns the exit code.
 int print(std::string_view text) {
   return std::fwrite(text.data(), 1, text.size(), stdout) == text.size() ? 0 : 1;
 }
@@ -32,7 +30,7 @@ int usage_error(const Program& program, std::string_view what) {
   return kUsageError;
 }
 
-// The exit code if the arguments end the program.
+// Returns an exit code if the process should exit without serving.
 std::optional<int> handle_arguments(int argc, const char* const* argv, const Program& program) {
   const bool is_strict = !program.started_by.empty();
   const std::string_view first = argc > 1 ? argv[1] : "";
@@ -63,7 +61,7 @@ int run_main(int argc, const char* const* argv, const Program& program, Status (
     if (done) return 0;
     log::error(describe(done.error()));
   } catch (const std::exception& unexpected) {
-    log::error(fmt::format("unexpected: {}", unexpected.what()));
+    log::error(fmt::format("unexpected exception: {}", unexpected.what()));
   }
   return 1;
 }

@@ -12,7 +12,7 @@ namespace {
 
 using Volumes = std::vector<model::LogicalVolume>;
 
-// Both lists are sorted by name.
+// Relies on the volumes being sorted by name.
 internal::VolumeGroupChange difference(const model::VolumeGroup& before,
                                        const model::VolumeGroup& after) {
   internal::VolumeGroupChange change;
@@ -68,7 +68,7 @@ Result<model::VgState> StateReader::read(const internal::VgState& frame) {
   }
   ASSIGN_OR_RETURN(auto group, apply(frame.change()));
   if (group.name != frame.name())
-    return fail(Code::kInvalidArgument, "the state of {} contains group {}", frame.name(),
+    return fail(Code::kInvalidArgument, "the state of VG {} describes VG {}", frame.name(),
                 group.name);
   last_ = std::move(group);
   return model::VgState{
@@ -76,7 +76,8 @@ Result<model::VgState> StateReader::read(const internal::VgState& frame) {
 }
 
 Result<model::VolumeGroup> StateReader::apply(const internal::VolumeGroupChange& change) {
-  if (!last_) return fail(Code::kInvalidArgument, "a change without a group before it");
+  if (!last_)
+    return fail(Code::kInvalidArgument, "an update arrived before the full state of the VG");
   auto group = from_proto(change.volume_group());
   if (!group) return group;
   std::set<std::string_view> removed{change.removed().begin(), change.removed().end()};
@@ -84,7 +85,7 @@ Result<model::VolumeGroup> StateReader::apply(const internal::VolumeGroupChange&
   std::erase_if(before,
                 [&removed](const model::LogicalVolume& lv) { return removed.erase(lv.name) != 0; });
   if (!removed.empty())
-    return fail(Code::kInvalidArgument, "a change removes volume {}, which does not exist",
+    return fail(Code::kInvalidArgument, "an update removes volume {}, which does not exist",
                 *removed.begin());
   group->logical_volumes = merge(std::move(before), std::move(group->logical_volumes));
   return group;

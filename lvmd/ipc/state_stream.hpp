@@ -1,19 +1,17 @@
-// The states of one volume group on a channel. After the first group, a frame contains only what
-// differs from the group before it, so that its size does not grow with the group.
-//
-// Both ends keep the last group. The channel keeps the order of its frames and loses none. A new
-// channel begins with a whole group.
+// Sends successive states of one volume group over a channel. The first frame contains the whole
+// volume group. Later frames contain only the volumes that changed, so they stay small. Both ends
+// keep the last state, and rely on the channel to deliver every frame in order.
 #pragma once
 
 #include <optional>
 
 #include "internal/model.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/model/volume_group.hpp"
 
 namespace lvmd::ipc {
 
-// Use one per channel, and send each state that it returns. Not thread-safe.
+// Use one writer per channel, and send every message that it returns. Not thread-safe.
 class StateWriter {
  public:
   [[nodiscard]] internal::VgState write(model::VgState state);
@@ -22,11 +20,11 @@ class StateWriter {
   std::optional<model::VolumeGroup> last_;
 };
 
-// Use one per channel. Not thread-safe.
+// Use one reader per channel. Not thread-safe.
 class StateReader {
  public:
-  // InvalidArgument if the frame breaks a rule of the model, or does not follow from the last
-  // group. Then read nothing more from the channel: later frames may depend on this one.
+  // Returns InvalidArgument if the frame is invalid or does not apply to the last state. Stop
+  // reading the channel then, because later frames may depend on this one.
   [[nodiscard]] Result<model::VgState> read(const internal::VgState& frame);
 
  private:

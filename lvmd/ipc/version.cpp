@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
 
 namespace lvmd::ipc {
 
@@ -14,14 +14,14 @@ Status check_version(std::string_view theirs) {
       Code::kFailedPrecondition,
       "this program belongs to lvmd {}, but was started by lvmd {}: install all files of one "
       "version, then restart lvmd",
-      version(), theirs.empty() ? "of an older version" : theirs);
+      version(), theirs.empty() ? "(older, unknown version)" : theirs);
 }
 
 void require_version(std::string_view theirs) {
   const auto checked = check_version(theirs);
   if (checked) return;
   log::error(checked.error().message);
-  ::_exit(kExitOtherVersion);
+  ::_exit(kExitVersionMismatch);
 }
 
 }  // namespace lvmd::ipc

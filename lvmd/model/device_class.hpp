@@ -1,4 +1,5 @@
-// The device classes and lvcreate option classes of lvmd.yaml.
+// The device classes and option classes of lvmd.yaml. A device class is a named volume group (thick
+// class) or thin pool (thin class) in which lvmd creates volumes.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +15,10 @@ namespace lvmd::model {
 // The thin pool of a thin class, and its limits.
 struct ThinPoolTarget {
   std::string name;
-  // Virtual space per byte of the pool; at least 1.
+  // The maximum ratio of the total size of the thin volumes to the pool size; at least 1.
   double overprovision_ratio = 1.0;
-  // High-water marks [P-THIN-1]: at this usage in percent, lvmd provisions no more space. Above 0
-  // and at most 100. Absent: no mark.
+  // High-water marks [P-THIN-1]: lvmd provisions no more space once the usage reaches this
+  // percentage, which is above 0 and at most 100. If unset, there is no limit.
   std::optional<double> data_high_water_percent{};
   std::optional<double> metadata_high_water_percent{};
 
@@ -33,17 +34,17 @@ struct DeviceClass {
   std::string name;
   std::string volume_group;
   bool is_default = false;
-  // Space that lvmd does not give to volumes.
+  // Space that lvmd keeps free (`spare-gb`).
   Bytes spare{10 * kGiB};
-  // 0: not striped.
+  // 0 if volumes are not striped.
   std::uint32_t stripes = 0;
-  // The value of lvcreate -I ("64k"). Empty: LVM's default.
+  // The value for lvcreate -I, such as "64k". If empty, LVM uses its default.
   std::string stripe_size;
   std::vector<std::string> lvcreate_options;
-  // Present for a thin class, absent for a thick class.
+  // Set only for a thin class.
   std::optional<ThinPoolTarget> thin_pool{};
   Erase erase = Erase::kNone;
-  // MiB a second; not 0.
+  // The maximum erase speed in MiB/s; never 0.
   std::uint32_t erase_rate_mib = kDefaultEraseRateMib;
 
   [[nodiscard]] bool is_thin() const { return thin_pool.has_value(); }
@@ -59,14 +60,12 @@ struct OptionClass {
   friend bool operator==(const OptionClass&, const OptionClass&) = default;
 };
 
-// All classes of one configuration.
 struct ClassCatalog {
   std::vector<DeviceClass> device_classes;
   std::vector<OptionClass> option_classes;
 
-  // "" selects the default class. Null if the class does not exist.
+  // Both return null if the class does not exist. An empty name selects the default device class.
   [[nodiscard]] const DeviceClass* find_device_class(std::string_view name) const;
-  // Null if the option class does not exist.
   [[nodiscard]] const OptionClass* find_option_class(std::string_view name) const;
 
   friend bool operator==(const ClassCatalog&, const ClassCatalog&) = default;

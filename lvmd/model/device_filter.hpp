@@ -7,18 +7,17 @@
 
 namespace lvmd::model {
 
-// LVM's defaults for everything in lvm.conf(5) that changes the form of a report. Only for the lvm
-// program, because the text contains blanks.
+// Resets all settings of lvm.conf(5) that affect the report format to LVM's defaults. It contains
+// spaces, so it works only with the lvm executable and not with liblvm2cmd.
 inline constexpr const char* kDefaultReportFormat =
     R"(log{prefix="  " command_names=0 indent=1 silent=0 report_command_log=0})"
     R"(report{output_format="basic" separator=" " list_item_separator="," aligned=1 buffered=1 )"
     R"(prefixes=0 columns_as_rows=0 compact_output=0 compact_output_cols="" )"
     R"(binary_values_as_numeric=0 mark_hidden_devices=1 two_word_unknown_device=0})";
 
-// Settings for the value of --config, to be appended without a blank. With them, LVM uses only the
-// devices `paths` of the host. The settings replace the host's filters and devices file, so `paths`
-// must be devices that these accept. Absent if a path contains a character that a
-// filter cannot express; device nodes have none. Pure.
+// Returns --config settings that restrict LVM to the devices `paths`. Append them to other settings
+// without a space. They override the host's filters and devices file, so pass only devices that the
+// host accepts. Returns nullopt if a path contains a character that a filter cannot express.
 [[nodiscard]] std::optional<std::string> only_devices(std::span<const std::string> paths);
 
 }  // namespace lvmd::model

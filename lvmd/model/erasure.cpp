@@ -35,18 +35,18 @@ std::optional<ErasureKind> erasure_of(const LogicalVolume& lv) {
   return std::nullopt;
 }
 
-Status check_zeroes_removals(const ClassCatalog& catalog, std::string_view volume_group) {
+Status check_erase_is_zero(const ClassCatalog& catalog, std::string_view volume_group) {
   for (const DeviceClass& device_class : catalog.device_classes)
     if (device_class.volume_group == volume_group && !device_class.is_thin() &&
         device_class.erase != Erase::kZero)
       return fail(Code::kFailedPrecondition,
-                  "each removal in device class {} would leave data in the free space again: set "
-                  "`erase: zero` in lvmd.yaml and run `systemctl reload lvmd`",
+                  "device class {} does not zero removed volumes, so free space would not stay "
+                  "zeroed: set `erase: zero` in lvmd.yaml and run `systemctl reload lvmd`",
                   device_class.name);
   return {};
 }
 
-Bytes size_under_erasure(const VolumeGroup& group) {
+Bytes pending_erasure_size(const VolumeGroup& group) {
   Bytes total;
   for (const LogicalVolume& lv : group.logical_volumes)
     if (erasure_of(lv)) total.value += lv.size.value;

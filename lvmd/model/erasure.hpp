@@ -1,39 +1,42 @@
-// The LVs that lvmd erases and then removes [P-ERASE-2]. Only their names identify them, so the
-// names are an on-disk format. Pure.
+// Names of the LVs that lvmd zeroes or discards in the background and then removes [P-ERASE-2].
+// Only the name identifies such an LV, so the names are an on-disk format.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 
 namespace lvmd::model {
 
-// The beginning of a UUID of version 8, which Kubernetes never generates. With a UUID as its name,
-// the LV is a managed volume, whose content udev does not scan.
+// The prefix of these names. Each name is a UUID, so that lvmd treats the LV as its own (see
+// is_managed()) and udev does not scan it. It is a version 8 UUID, which Kubernetes never
+// generates.
 inline constexpr std::string_view kErasurePrefix = "e7a5ed00-0000-8000-8000-";
 
-// The last character of the name.
+// How to erase the LV, stored as the last character of its name. kFreeSpace is a temporary LV for
+// zeroing free extents.
 enum class ErasureKind : char { kZero = '0', kDiscard = 'd', kFreeSpace = 'f' };
 
-// The values of the key `erase` in lvmd.yaml. parse_erase() returns nothing for any other text.
+// Convert to and from the value of `erase` in lvmd.yaml. An unknown value gives nullopt.
 [[nodiscard]] std::string_view name_of(Erase erase);
 [[nodiscard]] std::optional<Erase> parse_erase(std::string_view text);
 
-// An unused name for an LV under erasure. A later state of the group gives a name that sorts later.
+// Returns an unused name for an LV to erase. Names sort by the seqno of the volume group.
 [[nodiscard]] std::string new_erasure_name(const VolumeGroup& group, ErasureKind kind);
 
-// Absent unless `lv` is under erasure.
+// Returns nullopt unless `lv` is being erased or is waiting to be erased.
 [[nodiscard]] std::optional<ErasureKind> erasure_of(const LogicalVolume& lv);
 
-// FailedPrecondition if a thick class of the group does not have `erase: zero`.
-[[nodiscard]] Status check_zeroes_removals(const ClassCatalog& catalog,
-                                           std::string_view volume_group);
+// Returns FailedPrecondition if a thick class of the volume group does not have `erase: zero`.
+// Zeroing the free space is pointless then, because the next removed volume leaves data in it.
+[[nodiscard]] Status check_erase_is_zero(const ClassCatalog& catalog,
+                                         std::string_view volume_group);
 
-// The size of all LVs under erasure, thick and thin.
-[[nodiscard]] Bytes size_under_erasure(const VolumeGroup& group);
+// The total size of all LVs that remain to be erased, thick and thin.
+[[nodiscard]] Bytes pending_erasure_size(const VolumeGroup& group);
 
 }  // namespace lvmd::model

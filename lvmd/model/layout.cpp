@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "lvmd/base/parse_number.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lvmd/model/lvcreate_arguments.hpp"
 
 namespace lvmd::model {
@@ -102,7 +102,7 @@ class Reader {
     if (value == "y") layout_.policy = "contiguous";
   }
 
-  // "/dev/sdb". lvmd cannot compute "/dev/sdb:<extents>" and "@<tag>" from the group's state.
+  // lvmd can compute the space for "/dev/sdb", but not for "/dev/sdb:<extents>" or "@<tag>".
   void read_operand(std::string_view operand) {
     require(operand.starts_with('/') && !operand.contains(':'));
     layout_.devices.emplace_back(operand);
@@ -170,7 +170,7 @@ Layout layout_of(const LogicalVolume& lv) {
   const std::string_view type = lv.segment_type;
   const std::uint32_t areas = std::max<std::uint32_t>(lv.stripes, 1);
   Layout layout;
-  // The third character of lv_attr is the allocation policy. Only this one permits more space.
+  // The third character of lv_attr is the allocation policy. Only "anywhere" permits more space.
   if (lv.attr.size() > 2 && lv.attr[2] == 'a') layout.policy = "anywhere";
   if (type == "raid1" || type == "mirror") {
     layout.copies = areas;

@@ -1,6 +1,5 @@
-// How lvcreate distributes a new volume over PVs, computed from its arguments. Pure.
-//
-// Source of the rules: lvmraid(7), and lvm2's tools/lvcreate.c for the defaults.
+// Computes from the arguments of lvcreate how LVM distributes a volume over PVs. The rules come
+// from lvmraid(7), and the defaults from tools/lvcreate.c in lvm2. All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -27,31 +26,30 @@ struct Layout {
   std::uint32_t logs = 0;
   // Determines the size of RAID metadata and mirror logs.
   Bytes region_size{std::uint64_t{2} << 20U};
-  // The allocation policy, as lvm(8) names it. Empty: the policy of the group.
+  // The allocation policy, as lvm(8) names it. If empty, the volume group's policy applies.
   std::string policy{};
-  // The PVs that may be used, as named in the arguments. Empty: all PVs of the group.
+  // The PVs that the arguments name. If empty, LVM may use all PVs of the volume group.
   std::vector<std::string> devices{};
-  // False if lvmd does not know the effect of an argument on the space. Then the other members
-  // describe only the arguments that lvmd knows.
+  // False if lvmd does not know how an argument affects the required space. The other fields then
+  // reflect only the known arguments.
   bool computable = true;
 
-  // The number of PVs that hold each part of the volume.
+  // The number of areas (stripes and images) in a segment. Each normally needs its own PV.
   [[nodiscard]] std::uint32_t areas() const { return stripes * copies + parity; }
 
   friend bool operator==(const Layout&, const Layout&) = default;
 };
 
-// The layout of a new volume with these arguments. LVM's defaults apply to settings that the
-// arguments do not set.
+// The layout of a new volume with these lvcreate arguments and LVM's defaults for the rest.
 [[nodiscard]] Layout layout_of(std::span<const std::string> arguments);
 
-// The layout with which an existing volume grows, from its segment type and number of stripes or
-// images. For a type that lvmd does not know (such as a cached volume): one linear area.
+// The layout that LVM uses to expand an existing volume. It is linear for a segment type that lvmd
+// does not know, such as a cached volume.
 [[nodiscard]] Layout layout_of(const LogicalVolume& lv);
 
-// The lvcreate arguments that define the layout of a new volume of the class: the class's stripe
-// settings and options or, if `option_class` is not null, only its options [P-CREATE-3,
-// P-CREATE-4]. The stripe settings do not apply to a thin class [P-CREATE-2].
+// The lvcreate arguments for a new volume: the stripe settings and options of the device class, or
+// only the options of `option_class` if that is not null [P-CREATE-3, P-CREATE-4]. The stripe
+// settings do not apply to a thin class [P-CREATE-2].
 [[nodiscard]] std::vector<std::string> lvcreate_arguments(const DeviceClass& device_class,
                                                           const OptionClass* option_class);
 

@@ -11,7 +11,7 @@
 
 namespace lvmd::model {
 
-// The role of a volume for callers. The segment type has the details.
+// The kind of a volume as clients of lvmd see it. LogicalVolume::segment_type has the details.
 enum class LvRole : std::uint8_t {
   kPlain,     // linear, striped, mirror, raid, cached: takes space from the volume group
   kThinPool,  // contains thin volumes; callers do not use it directly
@@ -24,11 +24,11 @@ enum class LvRole : std::uint8_t {
 struct DeviceState {
   std::uint32_t major = 0;
   std::uint32_t minor = 0;
-  // The open count at the time of observation. The kernel reports no event when it changes.
+  // A point-in-time value: the kernel sends no event when the open count changes.
   std::int32_t open_count = 0;
   bool suspended = false;
   bool read_only = false;
-  // A table is in use. False directly after the creation of the device.
+  // The device has a live table. False directly after the device is created.
   bool live_table = true;
   // A table is loaded, but not yet in use.
   bool inactive_table = false;
@@ -44,7 +44,6 @@ struct PoolUsage {
   friend bool operator==(const PoolUsage&, const PoolUsage&) = default;
 };
 
-// The health of an active thin pool.
 enum class PoolHealth : std::uint8_t {
   kOk,
   // The pool cannot allocate blocks. Volumes can be removed.
@@ -68,7 +67,7 @@ struct PoolCondition {
   std::uint64_t kernel_transaction = 0;
   std::uint64_t metadata_transaction = 0;
 
-  // The health that results from the kernel's report and the two ids.
+  // Returns `kernel`, or kTransactionMismatch if the pool works but the two ids differ.
   [[nodiscard]] PoolHealth health() const {
     const bool has_id = kernel == PoolHealth::kOk || kernel == PoolHealth::kOutOfDataSpace;
     return has_id && kernel_transaction != metadata_transaction ? PoolHealth::kTransactionMismatch
@@ -98,31 +97,30 @@ struct LogicalVolume {
   std::uint32_t stripes = 1;
   // For a COW snapshot: the size of its origin, which is the size of the device.
   Bytes size;
-  // All tags, including lvmd's private tags (ownership.hpp).
+  // All tags, including those that lvmd adds for its own use (see ownership.hpp).
   std::vector<std::string> tags;
   // The thin pool of a thin volume; otherwise empty.
   std::string pool;
   // The origin of a snapshot; otherwise empty.
   std::string origin;
-  // The volume that contains this internal volume, if LVM's metadata shows it. Only set in the
-  // process that reads the group: frames do not contain it.
+  // The name of the volume that contains this internal volume, if LVM's metadata shows it. This
+  // field is not sent to other processes.
   std::string part_of{};
   bool writable = true;
   // "/dev/<vg>/<lv>".
   std::string path;
   // The ten characters of `lvs -o lv_attr`.
   std::string attr;
-  // Absent if the volume is inactive. A killed command can leave a device without a table.
+  // Unset if the volume is inactive. A killed LVM command can leave a device without a table.
   std::optional<DeviceState> device{};
-  // Only for an active thin pool. Absent if the kernel reports no usage because the pool has
-  // failed.
+  // Set only for an active thin pool that has not failed.
   std::optional<PoolUsage> usage{};
-  // Only for a thin pool that has a thin-pool target in the kernel.
+  // Set only for a thin pool that has a thin-pool target in the kernel.
   std::optional<PoolCondition> pool_condition{};
-  // For an active thin pool: LVM has committed a creation or deletion that the kernel has not
-  // applied. Frames do not contain it.
+  // For an active thin pool: LVM has committed the creation or deletion of a thin volume, but the
+  // kernel has not applied it. This field is not sent to other processes.
   bool has_pending_message = false;
-  // Only for an active RAID volume or mirror.
+  // Set only for an active RAID volume or mirror.
   std::optional<Redundancy> redundancy{};
   // A PV that the volume uses is missing.
   bool partial = false;

@@ -6,7 +6,7 @@
 namespace lvmd::model {
 namespace {
 
-// kOther: the option changes neither the number nor the place of extents.
+// kOther: the option changes neither the number nor the location of extents.
 enum class Effect : std::uint8_t { kSpace, kOther };
 
 struct Option {

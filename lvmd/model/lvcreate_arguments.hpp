@@ -1,9 +1,6 @@
-// Parses lvcreate's command line as lvcreate does. Pure.
-//
-// Source of the rules: lvm2's tools/lvmcmdline.c. It removes the hyphens inside long names and then
-// calls getopt_long(3): a long name can be abbreviated if it stays unambiguous, one argument can
-// contain several short options ("-yWn"), and a value can be part of the argument or follow as the
-// next argument.
+// Parses lvcreate's command line as tools/lvmcmdline.c in lvm2 does. LVM removes the hyphens inside
+// long option names and then calls getopt_long(3). So a long name can be abbreviated, short options
+// can be combined ("-yWn"), and a value can be attached or follow as the next argument.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +16,7 @@ enum class ArgumentKind : std::uint8_t {
   kOption,
   // Neither an option nor an option's value: the name of a PV, or a tag of PVs.
   kOperand,
-  // Not an option of lvcreate in LVM 2.03, or ambiguous, or without its value.
+  // An option that lvcreate of LVM 2.03 does not have, is ambiguous, or lacks its value.
   kUnknown,
 };
 
@@ -27,17 +24,16 @@ struct LvcreateArgument {
   ArgumentKind kind = ArgumentKind::kUnknown;
   // The option's full name without hyphens ("stripesize").
   std::string_view option{};
-  // The option's value, or the operand. Empty for an option without a value. Valid as long as the
-  // parsed arguments.
+  // The option's value, if any, or the operand. It points into the parsed arguments.
   std::string_view value{};
-  // The index of the argument in which the item begins.
+  // The index of the argument in which the option or operand begins.
   std::size_t index = 0;
-  // False for an option that changes neither the number nor the place of extents.
+  // False for an option that changes neither the number nor the location of extents.
   bool affects_space = true;
 };
 
-// The items in the order of `arguments`. Each argument is part of at least one item, as a name or
-// as a value. After "--", which is kUnknown, every argument is an operand.
+// Returns the options and operands in their order. It skips no argument. "--" is kUnknown, and
+// every argument after it is an operand.
 [[nodiscard]] std::vector<LvcreateArgument> parse_lvcreate_arguments(
     std::span<const std::string> arguments);
 

@@ -5,12 +5,54 @@
 #include <cstddef>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/model/erasure.hpp"
-#include "lvmd/model/mapped_name.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::model {
+namespace {
+
+void append_doubled(std::string& name, std::string_view part) {
+  for (const char c : part) {
+    name += c;
+    if (c == '-') name += c;
+  }
+}
+
+}  // namespace
+
+std::string dm_device_name(std::string_view volume_group, std::string_view volume) {
+  std::string name;
+  append_doubled(name, volume_group);
+  name += '-';
+  append_doubled(name, volume);
+  return name;
+}
+
+std::string dm_device_uuid(std::string_view vg_id, std::string_view lv_id) {
+  std::string uuid{"LVM-"};
+  uuid += vg_id;
+  uuid += lv_id;
+  return uuid;
+}
+
+std::optional<VolumeName> parse_dm_device_name(std::string_view name) {
+  std::array<std::string, 2> parts;
+  std::size_t part = 0;
+  for (std::size_t i = 0; i < name.size(); ++i) {
+    if (name[i] != '-') {
+      parts[part] += name[i];
+    } else if (i + 1 < name.size() && name[i + 1] == '-') {
+      parts[part] += '-';
+      ++i;
+    } else if (++part == parts.size()) {
+      return std::nullopt;
+    }
+  }
+  if (parts[0].empty() || parts[1].empty()) return std::nullopt;
+  return VolumeName{.volume_group = std::move(parts[0]), .volume = std::move(parts[1])};
+}
+
 namespace {
 
 // LVM's NAME_LEN is 128, including the terminating zero.
@@ -68,7 +110,7 @@ Status check_new_name(std::string_view field, std::string_view name,
     if (name.contains(part))
       return fail(Code::kInvalidArgument, "{} \"{}\" contains \"{}\", which LVM reserves", field,
                   name, part);
-  if (const std::size_t length = mapped_name(volume_group, name).size();
+  if (const std::size_t length = dm_device_name(volume_group, name).size();
       length > kMaxDeviceNameLength)
     return fail(Code::kInvalidArgument,
                 "{} \"{}\" is too long: its device name would have {} characters, at most {} are "
@@ -98,7 +140,6 @@ Status check_tag(std::string_view field, std::string_view tag) {
   return {};
 }
 
-// Adds reason, field and value to a failed check.
 Status explain(Status checked, std::string_view reason, std::string_view field,
                std::string_view value) {
   if (checked) return checked;

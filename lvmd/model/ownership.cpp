@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <iterator>
 
-#include "lvmd/base/parse_number.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
 
@@ -27,7 +27,6 @@ constexpr std::string_view kFileSystem = "fs=";
 constexpr std::array<std::string_view, 5> kIdentity{kClass, kSize, kOption, kSource, kAccess};
 constexpr std::size_t kMaxKey = 32;
 
-// The value of the tag lvmd.v1:<key>; absent if there is no such tag.
 std::optional<std::string_view> find_value(std::span<const std::string> tags,
                                            std::string_view key) {
   for (const std::string_view tag : tags) {
@@ -75,7 +74,7 @@ std::string_view private_key(std::string_view tag) {
   return equals == std::string_view::npos ? std::string_view{} : tag.substr(0, equals);
 }
 
-Status check_mark(std::string_view tag) {
+Status check_mutable_tag(std::string_view tag) {
   const std::string_view key = private_key(tag);
   const auto is_small = [](char c) { return c >= 'a' && c <= 'z'; };
   if (key.empty() || key.size() > kMaxKey || !std::ranges::all_of(key, is_small) ||
@@ -139,8 +138,8 @@ Status check_restored(std::string_view field, const LogicalVolume& lv) {
   const auto restore = restore_begun(lv.tags);
   if (!restore) return {};
   return fail(Code::kUnavailable,
-              "{}: volume {} is not whole: restore {} has begun and is not completed: wait until "
-              "it is, or start it again if it has failed",
+              "{}: volume {} is not fully restored: wait for restore {} to complete, or start it "
+              "again if it has failed",
               field, lv.name, *restore)
       .because(reason::kRestoreUnderWay)
       .about(field, lv.name)

@@ -1,5 +1,6 @@
-// lvmd's private tags on an LV [P-TAG]: how it was created, and marks that are set later. The tags
-// are an on-disk format: within "lvmd.v1" no meaning changes. Pure.
+// lvmd's private LVM tags, "lvmd.v1:KEY=VALUE" [P-TAG]. Some record how a volume was created and
+// never change. The others are mutable tags, which lvmd can add and remove later. The tags are an
+// on-disk format: their meaning must not change within "lvmd.v1". All functions are pure.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/model/logical_volume.hpp"
 #include "lvmd/model/units.hpp"
 
@@ -18,12 +19,13 @@ namespace lvmd::model {
 
 inline constexpr std::string_view kPrivateTagPrefix = "lvmd.v1:";
 
-// How lvmd created a volume. LVM writes these tags in the commit that creates the volume.
+// The tags that record that lvmd created a volume, and how. LVM writes them atomically with the new
+// volume. They are unrelated to the owner tag below.
 struct Ownership {
   std::string device_class;
-  // The size at creation, rounded to extents. It does not change when the volume grows.
+  // The size at creation, rounded to extents. An expansion does not change it.
   Bytes size;
-  // Empty: the volume was created without an option class.
+  // Empty if the volume was created without an lvcreate option class.
   std::string option_class{};
   // Only for snapshots: the name of the source volume, and "ro" or "rw".
   std::string source{};
@@ -34,69 +36,68 @@ struct Ownership {
 
 [[nodiscard]] bool is_private_tag(std::string_view tag);
 
-// The tags class=, size=, opt=, src= and access= in this order, each with the prefix. Tags without
-// a value are left out.
+// Returns the private tags class=, size=, opt=, src= and access=, in this order, if not empty.
 [[nodiscard]] std::vector<std::string> to_tags(const Ownership& ownership);
 
-// Absent if class= or size= is missing or invalid: the volume counts as not created by lvmd
-// [P-TAG-5]. Ignores unknown private tags.
+// Parses the tags of to_tags() and ignores others. Returns nullopt if class= or size= is missing or
+// invalid, which means that lvmd did not create the volume [P-TAG-5].
 [[nodiscard]] std::optional<Ownership> ownership_of(std::span<const std::string> tags);
 
 // The key of a private tag: "restore" for "lvmd.v1:restore=tuesday". Empty for any other tag.
 [[nodiscard]] std::string_view private_key(std::string_view tag);
 
-// Checks a mark, a private tag that can be set and cleared after the creation of the volume
-// [P-TAG-6]: "lvmd.v1:", a key of 1 to 32 lower-case letters, '=' and a value. The whole tag must
-// have valid characters and a valid length. InvalidArgument for any other tag, and for the tags of
-// Ownership.
-[[nodiscard]] Status check_mark(std::string_view tag);
+// Returns InvalidArgument unless `tag` is a valid mutable tag [P-TAG-6]. It must be a valid LVM tag
+// with a key of 1 to 32 lower-case letters and a value, and must not be a tag of to_tags().
+[[nodiscard]] Status check_mutable_tag(std::string_view tag);
 
-// The marks for a restore that has begun, and for one that was completed [P-TAG-7].
+// The mutable tags that record that the restore `id` has begun or has completed [P-TAG-7].
 [[nodiscard]] std::string restore_begun_tag(std::string_view id);
 [[nodiscard]] std::string restore_completed_tag(std::string_view id);
-// The id of the restore in such a mark; absent if there is none.
+// Return the restore id from the corresponding tag, or nullopt if there is no such tag.
 [[nodiscard]] std::optional<std::string_view> restore_begun(std::span<const std::string> tags);
 [[nodiscard]] std::optional<std::string_view> restore_completed(std::span<const std::string> tags);
 
 inline constexpr std::string_view kOwnerKey = "owner";
 // The maximum length of an owner, in characters.
-inline constexpr std::size_t kMaxOwner = 256;
-// The mark for the owner of a volume [P-TAG-8], and the owner in such a mark; absent if there is
-// none.
+inline constexpr std::size_t kMaxOwnerLength = 256;
+// Build and parse the owner tag, a mutable tag that identifies the client that created the volume
+// and may remove it [P-TAG-8].
 [[nodiscard]] std::string owner_tag(std::string_view owner);
 [[nodiscard]] std::optional<std::string_view> owner_of(std::span<const std::string> tags);
 
+// How pods have used a volume.
 enum class VolumeMode : std::uint8_t {
-  // The volume is no CSI volume, or lvmd has mounted its file system.
+  // lvmd has mounted the volume's file system, or the volume is not a CSI volume.
   kFilesystem,
-  // A pod may have had the device, but there is no record of it.
+  // A pod may have used the volume as a raw block device, but no tag records that.
   kUnknown,
-  // A pod has had the device of the volume or of its source.
+  // A pod has used the volume, or its source, as a raw block device.
   kBlock,
 };
 
-// What lvmd has recorded about the bytes of a volume. Copies inherit it [P-TAG-9].
+// What the tags mode= and fs= say about a volume's content. Snapshots, clones and restored volumes
+// inherit it [P-TAG-9].
 struct ContentRecord {
   VolumeMode mode = VolumeMode::kFilesystem;
-  // The file system that lvmd has created or mounted last. Empty: none.
+  // The file system that lvmd last created or mounted on the volume, if any.
   std::string fs_type{};
 
-  // The volume has held data, even if it looks blank now.
+  // True if the volume has held data, even if it looks blank now.
   [[nodiscard]] bool was_used() const { return mode == VolumeMode::kBlock || !fs_type.empty(); }
 };
 
 inline constexpr std::string_view kModeKey = "mode";
 inline constexpr std::string_view kFileSystemKey = "fs";
 
-// The tags mode= and fs=, as far as the record needs them.
+// Convert to and from the tags. content_tags() omits a tag whose field has the default value.
 [[nodiscard]] std::vector<std::string> content_tags(const ContentRecord& content);
 [[nodiscard]] ContentRecord content_of(const LogicalVolume& lv);
 
-// Unavailable while a restore has begun on the volume and is not completed: nothing may read it
-// [P-CSI-12]. `field` is the field of the request that names the volume.
+// Returns Unavailable while the volume has an incomplete restore, because nothing may read it then
+// [P-CSI-12]. `field` is the request field that names the volume.
 [[nodiscard]] Status check_restored(std::string_view field, const LogicalVolume& lv);
 
-// The tags without lvmd's private tags, in the given order.
+// Returns the tags that clients set, which are all but lvmd's private tags, in the given order.
 [[nodiscard]] std::vector<std::string> caller_tags(std::span<const std::string> tags);
 
 }  // namespace lvmd::model

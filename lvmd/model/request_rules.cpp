@@ -4,15 +4,14 @@
 #include <cstddef>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::model {
 namespace {
 
-// An LVM command has at most 63 arguments. How many of them tags may use depends on the class's
-// options and is checked where the command is built; this bound keeps requests small enough for one
-// frame.
+// An LVM command has at most 63 arguments. The code that builds the command checks the exact limit,
+// which depends on the class's options. This bound keeps a request within one IPC frame.
 constexpr std::size_t kMaxTags = 63;
 // TopoLVM's unit for sizes of thick volumes.
 constexpr std::int64_t kThickSizeUnit = 4096;
@@ -25,7 +24,7 @@ Failure wrong_size(std::int64_t size, Failure failure) {
 
 Status check_snapshot_class(const DeviceClass& device_class) {
   if (device_class.is_thin()) return {};
-  // TopoLVM's text, which clients know.
+  // TopoLVM's message, which clients may match.
   return fail(Code::kUnimplemented,
               "device class is not thin. Thick snapshots are not implemented yet: {}",
               device_class.name)
@@ -39,8 +38,8 @@ Result<std::vector<std::string>> distinct_tags(const std::vector<std::string>& t
     RETURN_IF_ERROR(check_caller_tag("tags", tag));
     if (std::ranges::find(distinct, tag) == distinct.end()) distinct.push_back(tag);
     if (distinct.size() > kMaxTags)
-      return fail(Code::kInvalidArgument, "tags has {} tags, at most {} fit into one LVM command",
-                  tags.size(), kMaxTags)
+      return fail(Code::kInvalidArgument,
+                  "tags has {} entries, at most {} fit into one LVM command", tags.size(), kMaxTags)
           .because(reason::kTooManyTags)
           .with(key::kField, "tags")
           .with(key::kLimit, kMaxTags);
@@ -74,12 +73,12 @@ Status check_size(std::int64_t size) {
 Status check_create_size(const DeviceClass& device_class, std::int64_t size) {
   RETURN_IF_ERROR(check_size(size));
   if (size == 0)
-    return wrong_size(size,
-                      fail(Code::kInvalidArgument, "size_bytes is 0, a new volume needs a size"));
+    return wrong_size(
+        size, fail(Code::kInvalidArgument, "size_bytes is 0, but a new volume needs a size"));
   if (!device_class.is_thin() && size % kThickSizeUnit != 0)
     return wrong_size(
         size, fail(Code::kInvalidArgument,
-                   "size_bytes is {}, in the thick device class {} it must be a multiple of {}",
+                   "size_bytes is {}, but in the thick device class {} it must be a multiple of {}",
                    size, device_class.name, kThickSizeUnit));
   return {};
 }

@@ -1,4 +1,4 @@
-// Distinct types for sizes in bytes and in extents, so that the compiler finds mix-ups.
+// Distinct types for sizes in bytes and in extents, so that the compiler rejects mixing them.
 #pragma once
 
 #include <compare>
@@ -27,7 +27,6 @@ inline constexpr std::uint64_t kGiB = std::uint64_t{1} << 30U;
   return {a.value > b.value ? a.value - b.value : 0};
 }
 
-// The size of the extents in bytes.
 [[nodiscard]] constexpr Bytes to_bytes(Extents extents, Bytes extent_size) {
   return {extents.value * extent_size.value};
 }

@@ -1,4 +1,4 @@
-// The device-mapper devices of the active volumes of one volume group.
+// The block devices of one volume group: its PVs, and the device-mapper devices of its active LVs.
 #pragma once
 
 #include <cstdint>
@@ -7,17 +7,33 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "lvmd/model/logical_volume.hpp"
 
 namespace lvmd::model {
 
+// How this host accesses a volume group, as LVM reports it.
+struct VgAccess {
+  // The sorted device paths of the PVs that LVM finds with the host's filters and devices file.
+  std::vector<std::string> devices;
+  // The system ID of the volume group (lvmsystemid(7)), if any. LVM has accepted it for this host.
+  std::string system_id;
+  // The UUID of the volume group as LVM prints it. If empty, any VG with the name matches.
+  std::string uuid{};
+  // Maps each loop or device-mapper path in `devices` to its backing file or UUID
+  // (state::backing_of()). This reveals when the kernel reuses the path for another device.
+  std::map<std::string, std::string> backings{};
+
+  friend bool operator==(const VgAccess&, const VgAccess&) = default;
+};
+
 // The "-tpool" device of an active thin pool.
 struct ThinPoolState {
   DeviceState device;
-  // Absent if the pool has failed: the kernel reports no usage then.
+  // Unset if the pool has failed, because the kernel then reports no usage.
   std::optional<PoolUsage> usage;
-  // Also true if the kernel cannot read the pool's metadata; then `error` is true, too.
+  // `error` means that the kernel cannot read the pool's metadata. It implies `failed`.
   bool failed = false;
   bool error = false;
   bool out_of_data_space = false;
@@ -31,7 +47,7 @@ struct ThinPoolState {
 };
 
 struct RaidStatus {
-  // One letter per leg: 'A' in sync, 'a' alive, 'D' failed.
+  // One letter per leg: 'A' in sync, 'a' alive but not in sync, 'D' failed.
   std::string health;
   std::uint64_t mismatches = 0;
   // "idle", "resync", "reshape", ...; empty if the kernel does not report it.
@@ -64,7 +80,7 @@ struct WritecacheStatus {
 };
 
 struct CowSnapshotStatus {
-  // The device is an origin into which a snapshot is being merged, not the snapshot.
+  // True if the device is not a snapshot, but an origin into which a snapshot is being merged.
   bool is_merge = false;
   bool invalid = false;
   bool merge_failed = false;
@@ -72,7 +88,7 @@ struct CowSnapshotStatus {
   friend bool operator==(const CowSnapshotStatus&, const CowSnapshotStatus&) = default;
 };
 
-// std::monostate: the status was not read, or the target has no relevant status.
+// The status of a device-mapper target. std::monostate if it was not read or is not relevant.
 using TargetStatus = std::variant<std::monostate, RaidStatus, MirrorStatus, CacheStatus,
                                   WritecacheStatus, CowSnapshotStatus>;
 
@@ -85,10 +101,9 @@ struct VolumeDevice {
 
 // The keys are LV ids (32 characters, no dashes). A volume without an entry is inactive.
 struct VgDevices {
-  // The volumes' own devices.
+  // The top-level device of each volume.
   std::map<std::string, VolumeDevice, std::less<>> volumes;
-  // The "-real" devices: the data of a volume with snapshots, below its own device, and the only
-  // device of a volume under a cache.
+  // The hidden "-real" devices, which hold the data of a snapshot origin or of a cached volume.
   std::map<std::string, VolumeDevice, std::less<>> real;
   std::map<std::string, ThinPoolState, std::less<>> thin_pools;
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lvmd/base/clock.hpp"
-#include "lvmd/base/result.hpp"
+#include "lib/base/clock.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/model/logical_volume.hpp"
 #include "lvmd/model/units.hpp"
 
@@ -27,27 +27,27 @@ struct PhysicalVolume {
   // False after `pvchange -xn`: LVM allocates no extents on the PV.
   bool allocatable = true;
   bool missing = false;
-  // The first extent of each of `free_areas`. Frames do not contain it.
+  // The first extent of each of `free_areas`. This field is not sent to other processes.
   std::vector<std::uint64_t> free_starts{};
 
   friend bool operator==(const PhysicalVolume&, const PhysicalVolume&) = default;
 };
 
-// The copies of the group's metadata on its PVs.
+// The copies of the volume group's metadata on its PVs.
 struct MetadataCopies {
-  // The longest text that LVM can write into the smallest area, which must hold the old and the new
-  // text at the same time. 0: unknown.
-  Bytes longest_text;
+  // The maximum size of the metadata text, or 0 if unknown. The smallest metadata area must hold
+  // the old and the new text at the same time.
+  Bytes max_text_size;
   // The number of bytes by which the text can still grow.
   Bytes free;
-  // For people: one text for each copy that cannot be read or is outdated, with the device and the
-  // reason. Absent if the reader does not verify copies.
+  // One message for each unreadable or outdated copy, with the device and the reason. Unset if the
+  // copies were not verified.
   std::optional<std::vector<std::string>> damaged{};
 
   friend bool operator==(const MetadataCopies&, const MetadataCopies&) = default;
 };
 
-// The source of a state: the metadata on the disks, or LVM's report.
+// Where lvmd read the state: directly from the on-disk metadata, or from `lvm fullreport`.
 enum class StateSource : std::uint8_t { kMetadata, kReport };
 
 struct VolumeGroup {
@@ -65,25 +65,25 @@ struct VolumeGroup {
   StateSource source = StateSource::kMetadata;
   MetadataCopies copies{};
   // The sorted names of the active thin pools that dmeventd does not monitor, as of LVM's last
-  // report. Absent if the reader does not check it.
+  // report. Unset if this was not checked.
   std::optional<std::vector<std::string>> unmonitored_pools{};
 
-  // All extents of all PVs, in bytes, as `vgs -o vg_size`.
+  // The total size of all PVs, like `vgs -o vg_size`.
   [[nodiscard]] Bytes size() const;
-  // All free extents, in bytes, as `vgs -o vg_free`: also on PVs that are not allocatable.
+  // The free space of all PVs, including unallocatable ones, like `vgs -o vg_free`.
   [[nodiscard]] Bytes free() const;
-  // Null if the group has no such volume. Also finds internal volumes.
+  // Returns null if there is no such volume. Also finds internal volumes.
   [[nodiscard]] const LogicalVolume* find(std::string_view name) const;
 
   friend bool operator==(const VolumeGroup&, const VolumeGroup&) = default;
 };
 
-// One observation of a volume group: the group, or Unavailable with the reason (missing, exported,
-// of another host, duplicate PVs). Of two observations, the one with the larger observed_at is the
-// newer one, regardless of its source.
+// The result of reading a volume group once. `group` is an Unavailable error if the VG is missing,
+// is exported, belongs to another host or has duplicate PVs. Of two states, the one with the later
+// observed_at is newer, whichever process read it.
 struct VgState {
   std::string name;
-  // The time before the first byte was read.
+  // The time at which reading began.
   MonotonicTime observed_at;
   Result<VolumeGroup> group;
 };

@@ -9,39 +9,40 @@
 #include <unordered_set>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
-#include "lvmd/base/result.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::server {
 
-// Each subscriber takes memory for one message, and time at every change.
+// Each subscriber costs memory for one message, and CPU time on every update.
 inline constexpr std::size_t kMaxSubscribers = 1024;
 
-// Message is a protobuf message without maps. Thread-safe. Subscribers are called with the lock
-// held, so that all of them get the values in the same order. A subscriber must return at once and
-// must not call back.
+// `Message` must be a protobuf message without map fields. Thread-safe. The broadcast holds its
+// lock while it calls subscribers, so that they all see the same order. A subscriber must not block
+// or call back into the broadcast.
 template <typename Message>
 class Broadcast {
  public:
   class Subscriber {
    public:
     virtual void offer(std::shared_ptr<const Message> message) = 0;
-    // The last call: no offer() follows.
+    // Ends the subscription. offer() is not called afterwards.
     virtual void end(const Error& reason) = 0;
 
    protected:
     ~Subscriber() = default;
   };
 
-  // Makes the message with `make` and sends it, unless it equals the newest one [P-WATCH-4]. `make`
-  // runs under the lock: of two concurrent calls, the message that is made last is sent last.
+  // Builds a message with `make` and sends it, unless it equals the previous one [P-WATCH-4].
+  // `make` runs under the lock, so concurrent calls send their messages in the order they were
+  // built.
   template <typename Make>
   void publish(const Make& make) {
     publish(make, [](const Message& /*sent*/, const Message& /*newer*/) { return true; });
   }
 
-  // As above, but sends a message that differs only when `is_significant(sent, newer)` holds, where
-  // `sent` is the message sent last. A later subscriber begins with the newest message in any case.
+  // Like the overload above, but sends the message only if `is_significant(sent, newer)` is true,
+  // where `sent` is the last message sent. A new subscriber always starts with the newest message.
   template <typename Make, typename IsSignificant>
   void publish(const Make& make, const IsSignificant& is_significant) {
     const std::lock_guard lock{mutex_};
@@ -55,36 +56,35 @@ class Broadcast {
     for (Subscriber* const subscriber : subscribers_) subscriber->offer(newest_);
   }
 
-  // Offers the newest message, if there is one, before it returns. After end(), ends the
-  // subscriber. Above kMaxSubscribers, ends the subscriber with ResourceExhausted [P-SOCK-23].
+  // Adds a subscriber and offers it the newest message, if any. Ends the subscription immediately
+  // after end(), or with ResourceExhausted if there are already kMaxSubscribers [P-SOCK-23].
   void add(Subscriber& subscriber) {
     const std::lock_guard lock{mutex_};
     if (ended_) return subscriber.end(*ended_);
     if (subscribers_.size() >= kMaxSubscribers)
-      return subscriber.end(
-          make_error(Code::kResourceExhausted,
-                     "{} streams of this kind are open, which is the limit: share "
-                     "one, or try again later",
-                     subscribers_.size())
-              .because(reason::kTooManyStreams)
-              .with(key::kLimit, kMaxSubscribers));
+      return subscriber.end(make_error(Code::kResourceExhausted,
+                                       "{} streams of this kind are open, which is the limit: "
+                                       "close unused streams, or try again later",
+                                       subscribers_.size())
+                                .because(reason::kTooManyStreams)
+                                .with(key::kLimit, kMaxSubscribers));
     subscribers_.insert(&subscriber);
     if (newest_ != nullptr) subscriber.offer(newest_);
   }
 
-  // No call of the subscriber runs or begins once this has returned. Ignores an unknown subscriber.
+  // The subscriber is not called after this returns. Ignores an unknown subscriber.
   void remove(Subscriber& subscriber) {
     const std::lock_guard lock{mutex_};
     subscribers_.erase(&subscriber);
   }
 
-  // Ends all present subscribers. Later subscribers get messages as usual.
-  void end_present(const Error& reason) {
+  // Ends all current subscriptions. Later subscribers receive messages as usual.
+  void end_current(const Error& reason) {
     const std::lock_guard lock{mutex_};
     for (Subscriber* const subscriber : std::exchange(subscribers_, {})) subscriber->end(reason);
   }
 
-  // Ends all subscribers, present and future.
+  // Ends all current subscriptions and rejects new ones.
   void end(const Error& reason) {
     const std::lock_guard lock{mutex_};
     ended_ = reason;

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/server/peer_log.hpp"
 
 namespace lvmd::server {
@@ -30,7 +30,7 @@ CallRecord::CallRecord(std::string_view method, std::optional<PeerCredentials> p
   number_ = ++last;
 }
 
-Error CallRecord::located(Error error) const {
+Error CallRecord::with_context(Error error) const {
   const auto add = [&error](std::string_view key, const std::string& value) {
     const bool is_there =
         std::ranges::find(error.metadata, key, &std::pair<std::string, std::string>::first) !=
@@ -47,7 +47,7 @@ void CallRecord::finish(Code code, std::string_view message) const {
   const auto took = monotonic_now() - begin_;
   metrics_->call_finished(method_, code, took);
   const log::Priority priority = priority_of(code, success_);
-  if (log::drops(priority)) return;
+  if (log::is_suppressed(priority)) return;
   const auto duration = std::chrono::duration_cast<std::chrono::microseconds>(took);
   std::string line{method_};
   if (!volume_group_.empty()) line += " " + volume_group_ + (volume_.empty() ? "" : "/");

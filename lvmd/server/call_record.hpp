@@ -1,4 +1,4 @@
-// One RPC in the log and in the metrics.
+// Collects the details of one RPC, and reports them to the log and the metrics when it finishes.
 #pragma once
 
 #include <cstdint>
@@ -7,44 +7,42 @@
 #include <string_view>
 #include <utility>
 
-#include "lvmd/base/clock.hpp"
-#include "lvmd/base/error.hpp"
-#include "lvmd/base/log.hpp"
+#include "lib/base/clock.hpp"
+#include "lib/base/error.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/server/metrics.hpp"
-#include "lvmd/server/peer_check.hpp"
+#include "lvmd/server/peer_table.hpp"
 
 namespace lvmd::server {
 
 class CallRecord {
  public:
-  // Starts the call's time and gives it a new request number. `method` is a string literal
-  // ("CreateLV"). `success` is the log priority of a call that succeeds. `metrics` must outlive the
-  // record.
+  // Starts timing the call and assigns it a request number. `method` is a string literal such as
+  // "CreateLV". `success` is the log priority for a successful call. `metrics` must outlive this.
   CallRecord(std::string_view method, std::optional<PeerCredentials> peer, log::Priority success,
              Metrics& metrics);
 
-  // False also if the peer is unknown.
+  // Returns false if the caller's credentials are unknown.
   [[nodiscard]] bool is_from_root() const { return peer_ && peer_->uid == 0; }
 
   void set_volume(std::string_view name) { volume_ = name; }
   void set_volume_group(std::string_view name) { volume_group_ = name; }
-  // The call's subject other than a volume. The views refer to string literals.
+  // An object other than a volume that the call operates on. The views refer to string literals.
   struct Subject {
-    // The name of the log field.
     std::string_view log_field;
-    // The key in the metadata of errors.
+    // The key under which errors carry `text` in their metadata.
     std::string_view key;
-    // "backup x".
+    // For example, "backup x".
     std::string text;
   };
   void set_subject(Subject subject) { subject_ = std::move(subject); }
 
-  // Returns the error with the call's volume, group and subject added to its metadata, as far as
-  // they are known. Keys that the metadata already has stay [P-CODE-20].
-  [[nodiscard]] Error located(Error error) const;
+  // Adds the call's volume, volume group and subject, if known, to the error's metadata. Does not
+  // overwrite existing keys [P-CODE-20].
+  [[nodiscard]] Error with_context(Error error) const;
 
-  // Writes the log entry, subject to the peer's limit (peer_log.hpp), and counts the call. Call it
-  // once, when the answer is decided. kOk with an empty message is success.
+  // Writes the log entry, which is rate-limited (peer_log.hpp), and updates the metrics. Call it
+  // once, when the result is known. For a successful call, pass kOk and an empty message.
   void finish(Code code, std::string_view message) const;
 
  private:

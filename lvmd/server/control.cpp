@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/ipc/version.hpp"
 
 namespace lvmd::server {
 
-Result<ipc::Channel> take_channel(SupervisorFrame& frame) {
+Result<ipc::Channel> extract_channel(SupervisorFrame& frame) {
   if (frame.fds.size() != 1)
     return fail(Code::kInvalidArgument,
                 "a control frame for a channel carries {} descriptors instead of one",
@@ -20,7 +20,7 @@ Result<Setup> receive_setup(ipc::Channel& control) {
   if (!received) return fail(Code::kUnavailable, "the supervisor closed the control channel");
   SupervisorFrame& frame = *received;
   if (!frame.message.has_server())
-    return fail(Code::kInvalidArgument, "the first frame is not a server's setup");
+    return fail(Code::kInvalidArgument, "the first control frame is not a ServerSetup message");
   ipc::require_version(frame.message.server().version());
   const int described = frame.message.server().listening_sockets_size();
   if (!std::cmp_equal(described, frame.fds.size()))
@@ -39,27 +39,27 @@ Control::~Control() {
   reader_.join();
 }
 
-Control::Order Control::wait(Order present, std::chrono::milliseconds limit) {
+Control::RunState Control::wait(RunState present, std::chrono::milliseconds limit) {
   std::unique_lock lock{mutex_};
-  changed_.wait_for(lock, limit, [&] { return order_ != present; });
-  return order_;
+  changed_.wait_for(lock, limit, [&] { return state_ != present; });
+  return state_;
 }
 
-void Control::answer_pings_if(std::function<bool()> answers) {
+void Control::set_liveness_probe(std::function<bool()> is_responsive) {
   const std::lock_guard lock{mutex_};
-  answers_ = std::move(answers);
+  liveness_probe_ = std::move(is_responsive);
 }
 
-Status Control::answer_ping(const internal::Ping& ping) {
+Status Control::respond_to_ping(const internal::Ping& ping) {
   for (const internal::Heartbeat& heartbeat : ping.heartbeats())
     host_.metrics().set_heartbeat(heartbeat.child(), {heartbeat.at()});
-  std::function<bool()> answers;
+  std::function<bool()> is_responsive;
   {
     const std::lock_guard lock{mutex_};
-    answers = answers_;
+    is_responsive = liveness_probe_;
   }
-  if (answers && !answers())
-    return fail(Code::kUnavailable, "the server does not answer its own call");
+  if (is_responsive && !is_responsive())
+    return fail(Code::kUnavailable, "the server failed its own gRPC health check");
   internal::ChildEvent event;
   event.mutable_alive()->set_number(ping.number());
   return host_.send(event);
@@ -72,10 +72,10 @@ Status Control::reconfigure(const internal::Configuration& configuration) {
   return host_.send(event);
 }
 
-void Control::set(Order order) {
+void Control::set(RunState state) {
   for (const auto& module : modules_) module->stop_waiting();
   const std::lock_guard lock{mutex_};
-  order_ = order;
+  state_ = state;
   changed_.notify_all();
 }
 
@@ -91,26 +91,26 @@ void Control::read_frames() {
       log::error("dropped a control frame: " + handled.error().message);
   }
   for (const auto& module : modules_) module->supervisor_lost();
-  set(Order::kLeave);
+  set(RunState::kDisconnected);
 }
 
 Status Control::handle(SupervisorFrame frame) {
   const internal::ControlFrame& message = frame.message;
-  if (message.has_ping()) return answer_ping(message.ping());
+  if (message.has_ping()) return respond_to_ping(message.ping());
   if (message.has_configuration()) return reconfigure(message.configuration());
   if (message.has_restarts()) {
     host_.metrics().set_restarts(message.restarts().child(), message.restarts().count());
     return {};
   }
   if (message.has_stop()) {
-    set(Order::kStop);
+    set(RunState::kStop);
     return {};
   }
   for (const auto& module : modules_) {
     ASSIGN_OR_RETURN(const auto handled, module->handle(frame));
     if (handled) return {};
   }
-  return fail(Code::kInvalidArgument, "frame {} is not for a running server",
+  return fail(Code::kInvalidArgument, "unexpected control frame of type {}",
               static_cast<int>(message.frame_case()));
 }
 

@@ -1,4 +1,5 @@
-// The control channel, which carries the supervisor's frames to the server.
+// The server's end of the control channel, a socket on which the supervisor (the parent process)
+// sends messages called frames: the setup, configuration updates, pings and the request to stop.
 #pragma once
 
 #include <chrono>
@@ -10,64 +11,63 @@
 #include <vector>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/server/host.hpp"
 #include "lvmd/server/module.hpp"
 
 namespace lvmd::server {
 
-// The first frame of the channel with the listening sockets it carries.
+// The first frame on the channel, with the listening sockets that it carries.
 struct Setup {
   internal::ServerSetup message;
   // In the order of `message.listening_sockets`.
   std::vector<UniqueFd> sockets;
 };
 
-// InvalidArgument when the first frame is not the setup of a server. Unavailable when the
-// supervisor closed the channel. Ends the process when the supervisor has another version.
+// Returns InvalidArgument if the first frame is not a ServerSetup, and Unavailable if the
+// supervisor closed the channel. Exits the process if the supervisor has a different version.
 [[nodiscard]] Result<Setup> receive_setup(ipc::Channel& control);
 
-// Reads the frames after the first one, on a thread of its own, until the channel ends.
+// Reads all later frames on a dedicated thread, until the channel closes.
 class Control {
  public:
-  enum class Order : std::uint8_t {
+  enum class RunState : std::uint8_t {
     kRun,
-    // The supervisor ordered a stop: the calls in flight are finished.
+    // The supervisor requested a graceful shutdown. Calls in flight run to completion.
     kStop,
-    // The channel is closed or broken: the calls in flight can't be finished.
-    kLeave,
+    // The channel is closed or broken, so calls in flight cannot complete.
+    kDisconnected,
   };
 
-  // The references must outlive it. Modules get frames until the destructor has returned.
+  // The arguments must outlive this object. The modules receive frames until it is destroyed.
   Control(ipc::Channel& control, Host& host, const Modules& modules);
 
-  // From now on, answers a ping only when `answers` returns true; the function makes a call as a
-  // client does. It runs on the thread that reads the channel. An empty function answers every
-  // ping.
-  void answer_pings_if(std::function<bool()> answers);
+  // Sets a liveness probe, which runs on the reader thread. The server responds to a ping only if
+  // the probe returns true or is empty.
+  void set_liveness_probe(std::function<bool()> is_responsive);
   Control(const Control&) = delete;
   Control& operator=(const Control&) = delete;
   ~Control();
 
-  // Waits until the order differs from `present`, at most `limit`. Returns the order.
-  [[nodiscard]] Order wait(Order present, std::chrono::milliseconds limit);
+  // Waits up to `limit` for the state to differ from `present`. Returns the current state.
+  [[nodiscard]] RunState wait(RunState present, std::chrono::milliseconds limit);
 
  private:
   void read_frames();
-  [[nodiscard]] Status answer_ping(const internal::Ping& ping);
+  [[nodiscard]] Status respond_to_ping(const internal::Ping& ping);
   [[nodiscard]] Status handle(SupervisorFrame frame);
   [[nodiscard]] Status reconfigure(const internal::Configuration& configuration);
-  void set(Order order);
+  void set(RunState state);
 
   ipc::Channel& control_;
   Host& host_;
   const Modules& modules_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::function<bool()> answers_;
-  Order order_ = Order::kRun;
+  std::function<bool()> liveness_probe_;
+  RunState state_ = RunState::kRun;
   std::thread reader_;
 };
 

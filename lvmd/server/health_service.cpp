@@ -4,7 +4,7 @@
 #include <string>
 
 #include "lvmd/server/latest_stream.hpp"
-#include "lvmd/server/rpc_edge.hpp"
+#include "lvmd/server/rpc.hpp"
 
 namespace lvmd::server {
 namespace {
@@ -28,11 +28,11 @@ UnaryReactor* HealthService::Check(Context* context,
   const CallRecord record = host_.record("Health.Check", *context, log::Priority::kDebug);
   return guarded(*context, record, [&] {
     const auto report = source_.check(request->service());
-    if (!report) return answer(*context, record, std::unexpected(report.error()));
+    if (!report) return respond(*context, record, std::unexpected(report.error()));
     response->set_status(report->serves ? HealthMessage::SERVING : HealthMessage::NOT_SERVING);
     if (!report->reason.empty())
       context->AddTrailingMetadata("lvmd-reason", as_metadata(report->reason));
-    return answer(*context, record, {});
+    return respond(*context, record, {});
   });
 }
 

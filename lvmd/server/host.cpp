@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/server/incomplete_requests.hpp"
 
 namespace lvmd::server {

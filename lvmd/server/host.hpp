@@ -1,12 +1,13 @@
-// What the server offers to its modules.
+// The facilities that lvmd-server provides to its modules: call tracking, metrics, and the control
+// channel to the supervisor.
 #pragma once
 
 #include <mutex>
 #include <string_view>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/result.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/server/call_record.hpp"
 #include "lvmd/server/in_flight.hpp"
@@ -19,26 +20,24 @@ namespace lvmd::server {
 // Thread-safe.
 class Host {
  public:
-  // `supervisor` is the control channel. Both must outlive the host.
+  // `supervisor` and `peers` must outlive the host.
   Host(ipc::Channel& supervisor, const PeerTable& peers) : supervisor_(supervisor), peers_(peers) {}
   Host(const Host&) = delete;
   Host& operator=(const Host&) = delete;
   ~Host() = default;
 
-  // The record of a call that begins now. `method` is a literal; `success` is the log priority of a
-  // call that succeeds.
+  // Starts the log and metrics record of a new call. See CallRecord for the arguments.
   [[nodiscard]] CallRecord record(std::string_view method, const Context& context,
                                   log::Priority success);
 
-  // Counts one more call that waits for another process. The PendingCall of the call ends the
-  // count. Unavailable when lvmd stops.
+  // Increments calls() for a call that will wait for another process. The call's PendingCall
+  // decrements it. Returns Unavailable while lvmd is shutting down.
   [[nodiscard]] Status begin_call();
   [[nodiscard]] InFlight& calls() { return calls_; }
-  // The open streams.
   [[nodiscard]] InFlight& streams() { return streams_; }
   [[nodiscard]] Metrics& metrics() { return metrics_; }
 
-  // Sends an event to the supervisor. Unavailable when the supervisor has ended.
+  // Sends an event to the supervisor. Returns Unavailable if the supervisor has exited.
   [[nodiscard]] Status send(const internal::ChildEvent& event);
 
  private:

@@ -1,4 +1,4 @@
-// Counts the calls and streams in flight, so that a stop can wait for their end.
+// Counts the calls or streams in flight, so that a graceful shutdown can wait for them.
 #pragma once
 
 #include <chrono>
@@ -11,7 +11,7 @@ namespace lvmd::server {
 // Thread-safe.
 class InFlight {
  public:
-  // Returns false after close(): then the call must not begin. Call end() once for each true.
+  // Returns false after close(), and the call must then be rejected. Otherwise, call end() later.
   [[nodiscard]] bool begin() {
     const std::lock_guard lock{mutex_};
     if (closed_) return false;
@@ -30,7 +30,7 @@ class InFlight {
     closed_ = true;
   }
 
-  // Waits until the count is zero, at most `limit`. Returns whether it is.
+  // Waits up to `limit` for the count to reach zero. Returns false on timeout.
   [[nodiscard]] bool wait_until_empty(std::chrono::milliseconds limit) {
     std::unique_lock lock{mutex_};
     return empty_.wait_for(lock, limit, [this] { return count_ == 0; });

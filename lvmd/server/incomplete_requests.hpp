@@ -1,70 +1,98 @@
-// The limit of the memory for requests that have not arrived completely [P-SOCK-25].
+// Limits the memory that partially received gRPC requests can occupy [P-SOCK-25].
 //
-// gRPC 1.51 has a limit for its memory, the resource quota, but its code for a reached limit uses
-// connections that another thread has just freed. So lvmd sets no quota, and counts what gRPC
-// receives: the program defines recvmsg(), which gRPC calls (received_messages.cpp). The reasons:
-// docs/adr/0028-memory-of-requests.md.
+// gRPC 1.51 has a use-after-free bug when its own resource quota is reached. So lvmd sets no quota.
+// Instead, it overrides recvmsg() (lvmd/programs/server_recvmsg.cpp) and counts the bytes that gRPC
+// receives. See docs/adr/0028-memory-of-requests.md.
 #pragma once
 
 #include <sys/socket.h>
 
+#include <array>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <mutex>
+#include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "lvmd/server/request_frames.hpp"
-
 namespace lvmd::server {
 
-// The connections of all sockets. Thread-safe.
+// Tracks the incomplete requests on one HTTP/2 connection (RFC 9113). It parses only the frame
+// headers and leaves validation to gRPC. Not thread-safe.
+class RequestFrames {
+ public:
+  // Consumes the next bytes received from the client, in chunks of any size.
+  void consume(std::span<const std::byte> bytes);
+
+  // Returns an upper bound on the memory of the incomplete requests, or 0 if there are none. A
+  // request is incomplete from its HEADERS frame until the client ends or resets the stream. The
+  // bound includes a fixed amount per stream and every byte since the first of these requests
+  // began, because gRPC keeps a whole buffer while any part of it is in use.
+  [[nodiscard]] std::size_t held_bytes() const;
+
+ private:
+  // The size of an HTTP/2 frame header.
+  static constexpr std::size_t kHeaderBytes = 9;
+  // The size of the HTTP/2 client connection preface.
+  static constexpr std::size_t kPrefaceBytes = 24;
+
+  void parse_header();
+
+  std::array<std::uint8_t, kHeaderBytes> header_{};
+  std::size_t header_bytes_ = 0;
+  // The bytes to skip before the next frame's header.
+  std::size_t skip_ = kPrefaceBytes;
+  std::set<std::uint32_t> incomplete_;
+  std::size_t bytes_since_first_ = 0;
+};
+
+// Enforces the limit on all connections of all listening sockets. Thread-safe.
 class IncompleteRequests {
  public:
-  // What the incomplete requests of a socket's connections may take together.
+  // The memory limit that all connections of one listening socket share.
   struct Limit {
-    // The socket.
     std::string path;
     std::size_t bytes = 0;
   };
 
   struct Ended {
     int connection = -1;
-    // What its incomplete requests took.
+    // The memory that the connection's incomplete requests occupied.
     std::size_t bytes = 0;
     Limit limit;
   };
 
-  // `ended` is called for each connection that was ended, by the thread that received the bytes
-  // beyond the limit, without a lock.
+  // Calls `ended` for each connection that is shut down to enforce a limit. The callback runs on
+  // the thread that received the excess bytes, with no lock held.
   explicit IncompleteRequests(std::function<void(const Ended&)> ended) : ended_(std::move(ended)) {}
   IncompleteRequests(const IncompleteRequests&) = delete;
   IncompleteRequests& operator=(const IncompleteRequests&) = delete;
   ~IncompleteRequests();
 
-  // Counts from now on what is received on `connection`, a new connection whose number may have
-  // been another one's before. Limits with the same path share one count.
+  // Starts tracking a new connection, which may reuse the descriptor number of an earlier one.
+  // Limits with the same path share one count.
   void begin(int connection, const Limit& limit);
 
-  // `size` bytes were received on `connection` with `message`; or, with 0, the connection has
-  // ended. While the requests of the socket take more than the limit, ends the connection whose
-  // requests take most: both sides read the end of the stream. No effect for a descriptor that was
-  // not begun.
+  // Counts `size` bytes that recvmsg() returned in `message`. A size of 0 means end of file. While
+  // the socket is over its limit, shuts down the connection that occupies the most memory. Ignores
+  // descriptors that were not passed to begin().
   void received(int connection, const msghdr& message, std::size_t size);
 
-  // Whether the connection was ended for the limit. What it still has to read must not be read.
+  // Returns whether the connection was shut down because of the limit. If so, do not read from it.
   [[nodiscard]] bool has_ended(int connection) const;
 
-  // Call it when a request has arrived on a connection. Logs one warning if received() was never
-  // called, because then this build of gRPC bypasses the program's recvmsg().
+  // Call this after a request has arrived. If received() was never called, this build of gRPC
+  // bypasses the recvmsg() override, and the function logs one warning.
   void verify_counting();
 
-  // Makes this the object of the process, for received_messages.cpp, until it is destroyed.
+  // Registers this object with the recvmsg() override, until the object is destroyed.
   void install();
-  // Null without one.
+  // Returns the registered object, or null.
   [[nodiscard]] static IncompleteRequests* installed();
 
  private:

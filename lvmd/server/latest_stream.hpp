@@ -1,4 +1,4 @@
-// A server stream that sends the newest value of a message.
+// A server-streaming RPC that sends the client the newest value of a message.
 #pragma once
 
 #include <grpcpp/support/server_callback.h>
@@ -12,29 +12,29 @@
 #include "lvmd/server/broadcast.hpp"
 #include "lvmd/server/call_record.hpp"
 #include "lvmd/server/in_flight.hpp"
-#include "lvmd/server/rpc_edge.hpp"
+#include "lvmd/server/rpc.hpp"
 
 namespace lvmd::server {
 
-// Deletes itself when gRPC has finished the stream. One message is being written and at most one
-// waits: a slow client skips intermediate states, but always gets the newest, and delays no other
-// client [P-WATCH-5].
+// Deletes itself when gRPC has finished the stream. It queues at most one message behind the one
+// being written. A slow client therefore skips intermediate values, but always receives the newest
+// and delays no other client [P-WATCH-5].
 template <typename Message>
 class LatestStream final : public grpc::ServerWriteReactor<Message>,
                            public Broadcast<Message>::Subscriber {
  public:
   using Subscriber = typename Broadcast<Message>::Subscriber;
 
-  // Supplies the messages.
   struct Source {
-    // As add() and remove() of Broadcast.
+    // These behave like Broadcast::add() and Broadcast::remove().
     std::function<void(Subscriber&)> add;
     std::function<void(Subscriber&)> remove;
-    // The stream ends with OK after a message for which this returns true. Empty: it never ends so.
+    // Optional. If it returns true for a message, the stream ends with OK after that message.
     std::function<bool(const Message&)> is_last{};
   };
 
-  // `streams` counts the stream while it exists; it is never closed.
+  // The stream is counted in `streams` for its lifetime. Do not call close() on `streams`, because
+  // this class ignores the result of InFlight::begin().
   LatestStream(Source source, CallRecord record, InFlight& streams)
       : source_(std::move(source)), record_(std::move(record)), streams_(streams) {
     static_cast<void>(streams_.begin());
@@ -47,7 +47,7 @@ class LatestStream final : public grpc::ServerWriteReactor<Message>,
                             .remove = [&broadcast](Subscriber& to) { broadcast.remove(to); }},
                      std::move(record), streams) {}
 
-  // A stream without a message that ends with `error`.
+  // Returns a stream that fails immediately with `error`.
   [[nodiscard]] static LatestStream* refused(CallRecord record, const Error& error,
                                              InFlight& streams) {
     return new LatestStream{Source{.add = [error](Subscriber& to) { to.end(error); },

@@ -9,7 +9,7 @@ namespace {
 
 using Seconds = std::chrono::duration<double>;
 
-// From a read from memory to a command that waits for a slow disk.
+// The buckets range from an in-memory read to an LVM command that waits for a slow disk.
 const prometheus::Histogram::BucketBoundaries& buckets() {
   static const prometheus::Histogram::BucketBoundaries kBoundaries{
       0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05,
@@ -28,7 +28,7 @@ Metrics::Metrics()
                  .Register(registry_)),
       call_seconds_(prometheus::BuildHistogram()
                         .Name("lvmd_rpc_duration_seconds")
-                        .Help("Time from the arrival of a call to its answer.")
+                        .Help("Time from the arrival of a request to its response.")
                         .Register(registry_)),
       command_seconds_(prometheus::BuildHistogram()
                            .Name("lvmd_lvm_command_duration_seconds")
@@ -55,13 +55,13 @@ void Metrics::command_finished(std::string_view volume_group, std::string_view c
       .Observe(Seconds{took}.count());
 }
 
-void Metrics::change_waited(std::string_view volume_group, std::chrono::nanoseconds waited) {
+void Metrics::record_queue_wait(std::string_view volume_group, std::chrono::nanoseconds waited) {
   wait_seconds_.Add({{"volume_group", text(volume_group)}}, buckets())
       .Observe(Seconds{waited}.count());
 }
 
-void Metrics::connection_refused(std::string_view why) {
-  refused_.Add({{"reason", text(why)}}).Increment();
+void Metrics::connection_refused(std::string_view cause) {
+  refused_.Add({{"reason", text(cause)}}).Increment();
 }
 
 void Metrics::set_restarts(const std::string& child, std::uint64_t count) {
@@ -82,7 +82,7 @@ std::vector<prometheus::MetricFamily> Metrics::collect() const {
                                     .metric = {}};
   prometheus::MetricFamily heartbeats{
       .name = "lvmd_heartbeat_age_seconds",
-      .help = "Time since a process of lvmd last answered the supervisor; grows while it is busy.",
+      .help = "Time since a process last responded to the supervisor; rises while it is busy.",
       .type = prometheus::MetricType::Gauge,
       .metric = {}};
   const auto now = monotonic_now();

@@ -16,28 +16,26 @@
 #include <string_view>
 #include <vector>
 
-#include "lvmd/base/clock.hpp"
-#include "lvmd/base/error.hpp"
+#include "lib/base/clock.hpp"
+#include "lib/base/error.hpp"
 
 namespace lvmd::server {
 
-// Thread-safe. Labels come from the configuration and from literals, never from callers, so that
-// their number is bounded.
+// Thread-safe. Label values never come from callers, so their cardinality is bounded.
 class Metrics {
  public:
   Metrics();
 
-  // `method` is a string literal.
   void call_finished(std::string_view method, Code code, std::chrono::nanoseconds took);
-  // `command` as the worker announced it: "lvcreate vg0/pvc-1".
+  // `command` is an LVM command and its target, for example "lvcreate vg0/pvc-1".
   void command_finished(std::string_view volume_group, std::string_view command,
                         std::chrono::nanoseconds took);
-  // A change waited for `waited` before it was sent to its worker.
-  void change_waited(std::string_view volume_group, std::chrono::nanoseconds waited);
-  void connection_refused(std::string_view why);
-  // The time of the last answer of a child to the supervisor.
+  // Records how long a request waited in the queue for the volume group's worker process.
+  void record_queue_wait(std::string_view volume_group, std::chrono::nanoseconds waited);
+  // `cause` is the label value: "not_allowed", "limit" or "memory".
+  void connection_refused(std::string_view cause);
+  // Records when a child process last responded to the supervisor's ping.
   void set_heartbeat(const std::string& child, MonotonicTime at);
-  // The number of restarts of a child of the supervisor.
   void set_restarts(const std::string& child, std::uint64_t count);
 
   [[nodiscard]] std::vector<prometheus::MetricFamily> collect() const;

@@ -1,6 +1,5 @@
-// A part of the server with gRPC services of its own.
-//
-// The host (serve.cpp) uses modules through this interface only. modules.cpp registers them.
+// The interface between lvmd-server and its modules. Each module provides gRPC services for one
+// feature, such as volumes or mounts.
 #pragma once
 
 #include <grpcpp/impl/service_type.h>
@@ -11,65 +10,64 @@
 #include <vector>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/server/health_service.hpp"
 
 namespace lvmd::server {
 
-// A frame from the supervisor with its descriptors.
+// A message from the supervisor (the parent process), with the file descriptors that it carries.
 using SupervisorFrame = ipc::Channel::Received<internal::ControlFrame>;
 
-// Returns the channel that is the frame's only descriptor. InvalidArgument when the frame has no or
-// several descriptors.
-[[nodiscard]] Result<ipc::Channel> take_channel(SupervisorFrame& frame);
+// Returns the frame's file descriptor as a channel. Returns InvalidArgument unless the frame
+// carries exactly one descriptor.
+[[nodiscard]] Result<ipc::Channel> extract_channel(SupervisorFrame& frame);
 
-// The listening sockets for gRPC.
+// The Unix sockets on which the server serves gRPC.
 enum class SocketKind : std::uint8_t {
+  // The read-write socket, which also offers the calls that make changes.
   kFull,
-  // Members of more groups may connect here, so its services change nothing.
+  // More Unix groups may connect to this socket, so it offers only calls that read.
   kReadOnly,
-  // Only root may connect to the next two. kubelet mounts volumes here,
+  // The CSI Node service for kubelet. Only root may connect.
   kCsi,
-  // and discovers the CSI driver here.
+  // kubelet's plugin registration service. Only root may connect.
   kRegistration,
 };
 
-// The host calls handle() and reconfigure() on the thread that reads the supervisor's channel, and
-// metrics() on the thread of the metrics endpoint. It calls the rest on its main thread, in the
-// order of the declarations.
+// The server calls handle() and reconfigure() on the thread that reads the supervisor's channel,
+// and metrics() on the thread of the metrics endpoint. It calls the other methods on its main
+// thread, in the order of their declarations.
 class Module {
  public:
   virtual ~Module() = default;
 
-  // The services on a socket of this kind. They live as long as the module.
+  // Returns the services for a socket of this kind. They live as long as the module.
   [[nodiscard]] virtual std::vector<grpc::Service*> services(SocketKind kind) = 0;
 
-  // Prepares for calls, which may arrive as soon as every module has started. May wait for a
-  // bounded time, but not after stop_waiting(). An Error ends the server.
+  // Prepares for calls, which may arrive once every module has started. It may block for a bounded
+  // time, but not after stop_waiting(). If it returns an error, the server exits.
   [[nodiscard]] virtual Status start() { return {}; }
-  // Makes start() return soon, because the supervisor stops the server or has ended. Any thread.
+  // Interrupts start(), because the supervisor is stopping the server or has exited. Thread-safe.
   virtual void stop_waiting() {}
 
   // Handles the frame and returns true if it belongs to this module.
   [[nodiscard]] virtual Result<bool> handle(SupervisorFrame& /*frame*/) { return false; }
-  // Applies the new configuration. A call that has begun continues with the previous one.
+  // Applies the new configuration. Calls in flight keep using the previous one.
   [[nodiscard]] virtual Status reconfigure(const internal::Configuration& /*configuration*/) {
     return {};
   }
-  // The supervisor has ended: it answers no request any more.
+  // Called when the supervisor has exited. Pending requests to it will get no response.
   virtual void supervisor_lost() {}
 
-  // The module's current metrics.
   [[nodiscard]] virtual std::vector<prometheus::MetricFamily> metrics() { return {}; }
 
-  // lvmd stops. Ends every stream with `reason`, and each call whose operation continues without
-  // lvmd.
+  // Called when lvmd shuts down. Fails all streams with `reason`. Also fails the calls that wait
+  // for an operation that outlives lvmd, such as a mount.
   virtual void stop(const Error& /*reason*/) {}
-  // Answers every waiting call with `reason`, because the supervisor has ended.
+  // Fails every pending call with `reason`, because the supervisor has exited.
   virtual void end_calls(const Error& /*reason*/) {}
-  // Ends the module's threads and channels. No callback of a call runs or begins once this has
-  // returned.
+  // Stops the module's threads and closes its channels. No callback runs after this returns.
   virtual void detach() {}
 };
 
@@ -100,10 +98,10 @@ class Modules {
   HealthSource* health_;
 };
 
-// InvalidArgument when `setup` breaks a rule. `host` must outlive the modules.
+// Creates the modules. Returns InvalidArgument if `setup` is invalid. `host` must outlive them.
 using MakeModules = Result<Modules> (*)(Host& host, const internal::ServerSetup& setup);
 
-// The modules of lvmd-server (modules.cpp).
+// Defined in lvmd/programs/server_modules.cpp.
 [[nodiscard]] Result<Modules> make_modules(Host& host, const internal::ServerSetup& setup);
 
 }  // namespace lvmd::server

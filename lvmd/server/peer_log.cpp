@@ -8,8 +8,7 @@ namespace lvmd::server {
 namespace {
 
 constexpr std::int64_t kSecond = 1'000'000'000;
-// Bounds the memory for users. At the limit, another user's entries are suppressed until older
-// users have been inactive.
+// Bounds memory use. At the limit, entries of new users are dropped until other users become idle.
 constexpr std::size_t kMaxUsers = 4096;
 
 PeerLogLimit& limit() {
@@ -40,7 +39,7 @@ bool PeerLogLimit::admit(User user, MonotonicTime now) {
   return false;
 }
 
-std::vector<std::pair<PeerLogLimit::User, std::uint64_t>> PeerLogLimit::take_suppressed(
+std::vector<std::pair<PeerLogLimit::User, std::uint64_t>> PeerLogLimit::drain_suppressed(
     MonotonicTime now) {
   const std::lock_guard lock{mutex_};
   std::vector<std::pair<User, std::uint64_t>> suppressed;
@@ -57,12 +56,12 @@ namespace peer_log {
 
 void write(PeerLogLimit::User user, log::Priority priority, std::string_view message,
            log::Fields fields) {
-  if (!log::drops(priority) && limit().admit(user, monotonic_now()))
+  if (!log::is_suppressed(priority) && limit().admit(user, monotonic_now()))
     log::write(priority, message, fields);
 }
 
 void report_suppressed() {
-  for (const auto& [user, number] : limit().take_suppressed(monotonic_now()))
+  for (const auto& [user, number] : limit().drain_suppressed(monotonic_now()))
     log::notice(fmt::format("{}: suppressed {} log entries; the limit is {} per second and user",
                             name_of(user), number, kEntriesPerSecond),
                 {{log::kPeerUid, user ? fmt::format("{}", *user) : ""}});

@@ -1,5 +1,5 @@
-// Log entries that callers cause: a limited number per second and user; the rest is reported as a
-// number [P-SOCK-26].
+// Rate-limits, per user, the log entries that clients cause. The log reports the number of
+// suppressed entries [P-SOCK-26].
 #pragma once
 
 #include <sys/types.h>
@@ -13,25 +13,24 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/clock.hpp"
-#include "lvmd/base/log.hpp"
+#include "lib/base/clock.hpp"
+#include "lib/base/log.hpp"
 
 namespace lvmd::server {
 
 inline constexpr std::uint64_t kEntriesPerSecond = 10;
 
-// Counts entries; writes none. Thread-safe.
+// Decides which entries may be logged. It does not write to the log. Thread-safe.
 class PeerLogLimit {
  public:
-  // Absent: a peer whose credentials are unknown.
+  // The client's uid, or nullopt if its credentials are unknown.
   using User = std::optional<uid_t>;
 
-  // Returns whether one more entry of this user may be written now. If not, counts it as
-  // suppressed.
+  // Returns whether the user is below the rate limit. If not, counts the entry as suppressed.
   [[nodiscard]] bool admit(User user, MonotonicTime now);
   // Returns the number of entries suppressed since the last call, for each user with any. Removes
   // users that have been inactive for a second.
-  [[nodiscard]] std::vector<std::pair<User, std::uint64_t>> take_suppressed(MonotonicTime now);
+  [[nodiscard]] std::vector<std::pair<User, std::uint64_t>> drain_suppressed(MonotonicTime now);
 
  private:
   struct Count {
@@ -45,10 +44,10 @@ class PeerLogLimit {
   std::map<User, Count> counts_;
 };
 
-// The functions share one limit, because the process has one log.
+// These functions share one process-wide rate limiter.
 namespace peer_log {
 
-// As log::write(), unless the user has reached the limit for this second.
+// Calls log::write(), unless the user has reached the limit for this second.
 void write(PeerLogLimit::User user, log::Priority priority, std::string_view message,
            log::Fields fields);
 

@@ -1,39 +1,60 @@
-// Finds the peer of an RPC. gRPC names a handed-over connection only "fd:N", so the table gives
-// every connection a number that isn't used again soon.
+// Identifies the client of an RPC by its Unix credentials, and decides who may connect [P-SOCK-4].
 #pragma once
+
+#include <sys/types.h>
 
 #include <cstddef>
 #include <map>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/server/peer_check.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 
 namespace lvmd::server {
 
-// The limit of open connections of one user at one socket [P-SOCK-22]. A user who has reached it at
-// one socket can still connect at the others: kubelet and an administrator are both root.
+// The credentials that the kernel recorded when the client connected.
+struct PeerCredentials {
+  pid_t pid = 0;
+  uid_t uid = 0;
+  gid_t gid = 0;
+  // The supplementary groups. For a pod, they include its fsGroup and supplementalGroups.
+  std::vector<gid_t> groups;
+
+  friend bool operator==(const PeerCredentials&, const PeerCredentials&) = default;
+};
+
+// `socket` must be a connected Unix stream socket.
+[[nodiscard]] Result<PeerCredentials> peer_credentials(int socket);
+
+// Returns true for root, and for a user whose primary or supplementary group is in `allowed`.
+[[nodiscard]] bool may_connect(const PeerCredentials& peer, std::span<const gid_t> allowed);
+
+// The maximum number of open connections per user and listening socket [P-SOCK-22]. Each socket
+// counts separately, because kubelet and administrators both connect as root.
 inline constexpr std::size_t kMaxConnectionsPerUid = 256;
 
-// Thread-safe. Keeps the last peer of each number, so its size is bounded by the range.
+// Maps connections to credentials. gRPC identifies a connection only as "fd:N", so the table moves
+// each connection to a descriptor number that is not reused soon. It keeps one entry per number.
+// Thread-safe.
 class PeerTable {
  public:
-  // Connections get the numbers from `first` to `end` - 1, in turn. Nothing else in the process may
-  // use descriptors in this range.
+  // Assigns the descriptor numbers in [first, end) round-robin. Nothing else in the process may use
+  // descriptors in this range.
   PeerTable(int first, int end, std::size_t per_uid = kMaxConnectionsPerUid)
       : first_(first), end_(end), per_uid_(per_uid), next_(first) {}
 
-  // Moves a connection that was accepted at the socket with this path to a number of the range, and
-  // registers its peer. ResourceExhausted, naming the limit, when all numbers are in use or the
-  // peer's user has reached its limit.
+  // Moves the connection to a descriptor number in the range and records its peer. `socket` is the
+  // path of the listening socket. Returns ResourceExhausted if no number is free, or if the user
+  // already has `per_uid` connections to that socket.
   [[nodiscard]] Result<UniqueFd> enroll(UniqueFd connection, const std::string& socket,
                                         PeerCredentials peer);
 
-  // The peer of a connection. `name` is the value of grpc::ServerContext::peer(). Absent when
-  // unknown.
+  // Looks up a connection by the value of grpc::ServerContext::peer(). Returns nullopt if unknown.
   [[nodiscard]] std::optional<PeerCredentials> find(std::string_view name) const;
 
  private:
@@ -45,7 +66,6 @@ class PeerTable {
     PeerCredentials peer;
   };
 
-  // The number of this user's open connections at the socket.
   [[nodiscard]] std::size_t open_connections(const std::string& socket, uid_t uid) const;
 
   mutable std::mutex mutex_;

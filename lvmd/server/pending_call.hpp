@@ -1,4 +1,4 @@
-// One RPC that waits for another process.
+// A unary RPC that waits for a result from another lvmd process.
 #pragma once
 
 #include <functional>
@@ -6,23 +6,22 @@
 #include <mutex>
 #include <utility>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/server/call_record.hpp"
-#include "lvmd/server/error_details.hpp"
 #include "lvmd/server/in_flight.hpp"
 #include "lvmd/server/rpc.hpp"
 
 namespace lvmd::server {
 
-// Deletes itself when gRPC has finished the call. The caller's cancellation or deadline ends the
-// call at once; the requested operation continues [P-RUN-4, P-MOUNT-14, P-XFER-1].
+// Deletes itself when gRPC has finished the call. If the caller cancels or the deadline expires,
+// the call ends immediately, but the operation continues [P-RUN-4, P-MOUNT-14, P-XFER-1].
 template <typename Value>
 class PendingCall final : public UnaryReactor {
  public:
-  // Copies the other process's answer into the RPC's response.
+  // Copies the other process's result into the RPC's response.
   using Fill = std::function<void(const Value&)>;
 
-  // `in_flight.begin()` has been called for this call.
+  // The caller must have called `in_flight.begin()` for this call.
   PendingCall(CallRecord record, Fill fill, InFlight& in_flight)
       : record_(std::move(record)),
         fill_(std::move(fill)),
@@ -31,8 +30,7 @@ class PendingCall final : public UnaryReactor {
     gate_->call = this;
   }
 
-  // The callback for the other process's answer. It may be called or destroyed long after the call
-  // has ended.
+  // Returns the callback that delivers the result. The callback may safely outlive the call.
   [[nodiscard]] std::function<void(const Result<Value>&)> completion() {
     return [gate = gate_](const Result<Value>& outcome) {
       const std::lock_guard lock{gate->mutex};
@@ -41,8 +39,7 @@ class PendingCall final : public UnaryReactor {
   }
 
  private:
-  // The answer and the caller's cancellation compete for it: the one that empties it answers the
-  // call.
+  // The result races with cancellation. Whichever resets `call` first finishes the RPC.
   struct Gate {
     std::mutex mutex;
     PendingCall* call = nullptr;
@@ -53,7 +50,7 @@ class PendingCall final : public UnaryReactor {
   void finish(const Result<Value>& outcome) {
     if (!outcome) {
       record_.finish(outcome.error().code, describe(outcome.error()));
-      return Finish(to_status(record_.located(outcome.error())));
+      return Finish(to_status(record_.with_context(outcome.error())));
     }
     fill_(*outcome);
     record_.finish(Code::kOk, "");

@@ -15,10 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
-#include "lvmd/http/endpoint.hpp"
-#include "lvmd/server/connection_acceptor.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/http/endpoint.hpp"
 #include "lvmd/server/control.hpp"
 #include "lvmd/server/grpc_endpoint.hpp"
 #include "lvmd/server/health_service.hpp"
@@ -33,31 +32,31 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The interval of reports about suppressed log entries.
+// How often the server reports suppressed log entries.
 constexpr auto kLogInterval = 10s;
-// The time limit of the server's call to itself; a longer one means that the server is stuck.
-constexpr auto kOwnCallLimit = 4s;
-// The interval of checks whether the supervisor still runs while the stop waits for answers.
+// If the server's health check of itself takes longer, the server counts as stuck.
+constexpr auto kSelfCheckTimeout = 4s;
+// How often a shutdown that waits for calls checks that the supervisor is still running.
 constexpr auto kStopInterval = 500ms;
-// The time for the last answers and ends of streams before the process ends.
-constexpr auto kLastAnswersLimit = 500ms;
+// How long the server waits for the last responses to be sent before it exits.
+constexpr auto kLastResponsesTimeout = 500ms;
 
 constexpr int kWantedConnections = 4096;
 constexpr int kFirstConnectionNumber = 256;
 
 // gRPC's default, set explicitly because it is documented [P-WIRE-7].
 constexpr std::size_t kLargestRequest = 4U << 20U;
-// The limit of sockets whose requests contain short names only.
+// For sockets whose requests contain only short names.
 constexpr std::size_t kLargestRead = 64U << 10U;
-// The limits of incomplete requests [P-SOCK-25]. They are separate, so that read-only clients can't
-// end the connections of clients that change volumes.
+// The memory limits for incomplete requests [P-SOCK-25]. Each socket has its own, so that read-only
+// clients cannot disconnect clients that change volumes.
 constexpr std::size_t kFullBuffer = 128U << 20U;
 constexpr std::size_t kReadOnlyBuffer = 64U << 20U;
 // kubelet is one client, with one call for each volume.
 constexpr std::size_t kKubeletBuffer = 16U << 20U;
 
-// Reserves as many connections as the limit of open files permits; lower descriptors stay for
-// everything else.
+// Reserves as many descriptor numbers for connections as RLIMIT_NOFILE permits. The low numbers
+// remain for other uses.
 PeerTable make_peer_table() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) limit.rlim_cur = limit.rlim_max = 1024;
@@ -74,7 +73,7 @@ PeerTable make_peer_table() {
   return PeerTable{std::min(kFirstConnectionNumber, end / 2), end};
 }
 
-// Absent for a socket without gRPC, such as the one of the metrics.
+// Returns nullopt for a socket that does not serve gRPC, such as the metrics socket.
 std::optional<SocketKind> kind_of(internal::ListeningSocket::Kind kind) {
   if (kind == internal::ListeningSocket::FULL) return SocketKind::kFull;
   if (kind == internal::ListeningSocket::READ_ONLY) return SocketKind::kReadOnly;
@@ -85,7 +84,7 @@ std::optional<SocketKind> kind_of(internal::ListeningSocket::Kind kind) {
 
 struct RequestLimits {
   std::size_t request_bytes = kLargestRequest;
-  // Of the incomplete requests of all connections.
+  // The total for the incomplete requests of all connections.
   std::size_t incomplete_bytes = kFullBuffer;
 };
 
@@ -103,8 +102,7 @@ RequestLimits limits_of(SocketKind kind) {
   return {};
 }
 
-// The sockets and services for clients. Members are destroyed in reverse order of their
-// declaration.
+// The sockets and services for clients. The order of the members matters for their destruction.
 class Frontend {
  public:
   Frontend(Host& host, PeerTable& peers, const Modules& modules)
@@ -116,27 +114,28 @@ class Frontend {
     incomplete_requests_.install();
   }
 
-  // InvalidArgument unless exactly one socket is full.
+  // Returns InvalidArgument unless the setup has exactly one socket of kind FULL.
   [[nodiscard]] Status open(Setup setup) {
     const auto& descriptions = setup.message.listening_sockets();
     // All endpoints start before the first connection is accepted.
     for (const internal::ListeningSocket& description : descriptions)
       if (const auto kind = kind_of(description.kind())) RETURN_IF_ERROR(start(*kind));
     if (!endpoints_.contains(SocketKind::kFull))
-      return fail(Code::kInvalidArgument, "the server's setup has no full socket");
+      return fail(Code::kInvalidArgument, "the server's setup has no read-write socket");
     for (int i = 0; i < descriptions.size(); ++i)
       RETURN_IF_ERROR(
           accept(descriptions[i], std::move(setup.sockets[static_cast<std::size_t>(i)])));
     return {};
   }
 
-  // Accepts no new connection and no new change.
   void refuse_new() {
     acceptors_.clear();
     host_.calls().close();
   }
 
-  [[nodiscard]] bool answers() { return endpoints_.at(SocketKind::kFull)->answers(kOwnCallLimit); }
+  [[nodiscard]] bool is_responsive() {
+    return endpoints_.at(SocketKind::kFull)->is_responsive(kSelfCheckTimeout);
+  }
 
  private:
   [[nodiscard]] Status start(SocketKind kind) {
@@ -179,19 +178,19 @@ class Frontend {
     peer_log::write(
         peer.uid, log::Priority::kWarning,
         fmt::format("{}: closed the connection of pid {}, because its incomplete requests take {} "
-                    "bytes, and those of all connections of this socket more than {} bytes",
+                    "bytes and the socket has exceeded its limit of {} bytes",
                     ended.limit.path, peer.pid, ended.bytes, ended.limit.bytes),
         {{log::kPeerPid, fmt::format("{}", peer.pid)},
          {log::kPeerUid, fmt::format("{}", peer.uid)}});
   }
 
   [[nodiscard]] Status open_metrics(UniqueFd socket) {
-    ASSIGN_OR_RETURN(metrics_,
-                     http::Endpoint::open(std::move(socket), {{"/metrics", [this] {
-                                                                 return http::Page{
-                                                                     .text = metrics_text(),
-                                                                     .type = http::kMetricsText};
-                                                               }}}));
+    ASSIGN_OR_RETURN(metrics_, http::Endpoint::open(std::move(socket),
+                                                    {{"/metrics", [this] {
+                                                        return http::Page{
+                                                            .text = metrics_text(),
+                                                            .type = http::kMetricsContentType};
+                                                      }}}));
     return {};
   }
 
@@ -218,18 +217,17 @@ Status send_ready(Host& host) {
   return host.send(event);
 }
 
-// Waits until `done` returns true or the order is no longer `order`.
 template <typename Done>
-void wait_until(Control& control, Control::Order order, std::chrono::milliseconds interval,
+void wait_until(Control& control, Control::RunState state, std::chrono::milliseconds interval,
                 const Done& done) {
-  while (!done() && control.wait(order, interval) == order) {
+  while (!done() && control.wait(state, interval) == state) {
     peer_log::report_suppressed();
   }
 }
 
-// Ends the process without gRPC's shutdown (grpc_endpoint.hpp). A call that remains ends with its
-// connection, which its client reports as UNAVAILABLE.
-[[noreturn]] void leave() {
+// Exits without shutting down gRPC (see GrpcEndpoint). Remaining calls lose their connections,
+// which clients report as UNAVAILABLE.
+[[noreturn]] void exit_process() {
   peer_log::report_suppressed();
   log::info("stopped");
   std::_Exit(EXIT_SUCCESS);
@@ -245,28 +243,27 @@ Status serve(ipc::Channel& control, MakeModules make_modules) {
     host.metrics().set_restarts(child.child(), child.count());
   ASSIGN_OR_RETURN(auto modules, make_modules(host, setup.message));
   Frontend frontend{host, peers, modules};
-  Control orders{control, host, modules};
+  Control control_reader{control, host, modules};
   for (const auto& module : modules) RETURN_IF_ERROR(module->start());
   RETURN_IF_ERROR(frontend.open(std::move(setup)));
-  // From here on callers may connect. If the frame can't be sent, the supervisor has ended, and
-  // Order::kLeave follows.
+  // If the frame cannot be sent, the supervisor has exited, and the state becomes kDisconnected.
   if (send_ready(host)) log::info("serving");
-  orders.answer_pings_if([&frontend] { return frontend.answers(); });
-  wait_until(orders, Control::Order::kRun, kLogInterval, [] { return false; });
-  orders.answer_pings_if({});
+  control_reader.set_liveness_probe([&frontend] { return frontend.is_responsive(); });
+  wait_until(control_reader, Control::RunState::kRun, kLogInterval, [] { return false; });
+  control_reader.set_liveness_probe({});
 
   frontend.refuse_new();
   const Error stopping =
       make_error(Code::kUnavailable, "lvmd is stopping").because(reason::kStopping);
   for (const auto& module : modules) module->stop(stopping);
-  wait_until(orders, Control::Order::kStop, 0ms,
+  wait_until(control_reader, Control::RunState::kStop, 0ms,
              [&] { return host.calls().wait_until_empty(kStopInterval); });
-  // Without the supervisor no process answers the calls.
-  if (orders.wait(Control::Order::kStop, 0ms) == Control::Order::kLeave)
+  // Without the supervisor, no process will complete the pending calls.
+  if (control_reader.wait(Control::RunState::kStop, 0ms) == Control::RunState::kDisconnected)
     for (const auto& module : modules) module->end_calls(stopping);
-  static_cast<void>(host.calls().wait_until_empty(kLastAnswersLimit));
-  static_cast<void>(host.streams().wait_until_empty(kLastAnswersLimit));
-  leave();
+  static_cast<void>(host.calls().wait_until_empty(kLastResponsesTimeout));
+  static_cast<void>(host.streams().wait_until_empty(kLastResponsesTimeout));
+  exit_process();
 }
 
 }  // namespace lvmd::server

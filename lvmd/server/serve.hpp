@@ -1,15 +1,15 @@
-// Runs the server from the first control frame to the last answer.
+// The main function of lvmd-server, the unprivileged process that serves gRPC.
 #pragma once
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/server/module.hpp"
 
 namespace lvmd::server {
 
-// Serves until the supervisor orders a stop or ends; then ends the process. At a stop, streams end
-// with Unavailable first, then the calls in flight are answered [P-STOP-2]. No call ends with
-// Cancelled [P-STOP-4]. Returns only when serving could not begin.
+// Serves until the supervisor requests a shutdown or exits, and then exits the process. On
+// shutdown, it ends the streams with Unavailable and then completes the calls in flight [P-STOP-2].
+// It never fails a call with Cancelled [P-STOP-4]. Returns only if startup fails.
 [[nodiscard]] Status serve(ipc::Channel& control, MakeModules make_modules);
 
 }  // namespace lvmd::server

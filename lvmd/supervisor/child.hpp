@@ -1,27 +1,36 @@
-// A child process and its control channel.
+// Starts the supervisor's child processes, and looks up the users and groups that they need.
 #pragma once
 
 #include <sys/types.h>
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/ipc/channel.hpp"
 
 namespace lvmd::supervisor {
 
-// A program file, opened once: a file that replaces it at its path later is not executed. The
-// supervisor opens all programs when it starts, so that it and its children belong to one
-// installation while the files are replaced.
+struct Account {
+  uid_t uid = 0;
+  gid_t gid = 0;
+};
+
+// Returns NotFound if the user does not exist. The message says how to create it.
+[[nodiscard]] Result<Account> find_user(const std::string& name);
+
+[[nodiscard]] std::optional<gid_t> find_group(const std::string& name);
+
+// An open executable file. The supervisor opens all executables at startup and runs children from
+// the descriptors, so that a package upgrade cannot mix two versions of lvmd.
 class ProgramFile {
  public:
   [[nodiscard]] static Result<ProgramFile> open(const std::string& path);
 
-  // The path that the file was opened with.
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] int fd() const { return file_.get(); }
 
@@ -34,9 +43,9 @@ class ProgramFile {
 
 struct Program {
   const ProgramFile& file;
-  // Shown by ps(1). Without argv[0], which is the program's path.
+  // The command-line arguments, without argv[0].
   std::vector<std::string> arguments;
-  // Runs in the child before exec. If it returns an Error, the program is not started.
+  // Drops privileges in the child between fork and exec. If it fails, the program is not executed.
   std::function<Status()> confine;
 };
 
@@ -47,8 +56,9 @@ struct Child {
   bool ready = false;
 };
 
-// Starts `program`. Its standard input is one end of a new control channel; it inherits stdout and
-// stderr and no other descriptor, and its signal mask is empty. The caller must be single-threaded.
+// Starts `program` with an empty signal mask. Its stdin is one end of a new socket pair, the
+// control channel. It also inherits stdout and stderr, but no other descriptor. The caller must be
+// single-threaded, because the child runs code that is not async-signal-safe before exec.
 [[nodiscard]] Result<Child> spawn(const Program& program);
 
 }  // namespace lvmd::supervisor

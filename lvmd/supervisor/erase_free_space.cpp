@@ -13,10 +13,10 @@
 #include <system_error>
 #include <thread>
 
-#include "lvmd/base/files.hpp"
-#include "lvmd/base/parse_number.hpp"
-#include "lvmd/base/state_directory.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/parse_number.hpp"
+#include "lib/base/state_directory.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/config/config_file.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/supervisor/supervisor.hpp"
@@ -27,9 +27,9 @@ namespace {
 Status check_erases_removals(const std::string& config_path, const std::string& volume_group) {
   ASSIGN_OR_RETURN(const auto parsed, config::load_config(config_path));
   if (std::ranges::count(parsed.config.volume_groups(), volume_group) == 0)
-    return fail(Code::kNotFound, "no device class in {} has the volume group \"{}\"", config_path,
+    return fail(Code::kNotFound, "no device class in {} uses the volume group \"{}\"", config_path,
                 volume_group);
-  return model::check_zeroes_removals(parsed.config.catalog, volume_group);
+  return model::check_erase_is_zero(parsed.config.catalog, volume_group);
 }
 
 Status request_erasure(const std::filesystem::path& directory) {
@@ -45,7 +45,7 @@ Status request_erasure(const std::filesystem::path& directory) {
   return {};
 }
 
-// 0 if the worker does not run.
+// Returns 0 if the worker is not running.
 pid_t pid_of_worker(const std::string& volume_group) {
   const std::string holder = first_line(fmt::format("{}/{}.lock", kRuntimeDirectory, volume_group));
   const pid_t pid = parse_number<pid_t>(holder).value_or(0);
@@ -68,7 +68,7 @@ Status erase_free_space(const std::string& config_path, const std::string& volum
     woken = pid;
     std::string progress = first_line(directory / kFreeSpaceProgress);
     if (pid == 0 || (progress.empty() && shown.empty()))
-      progress = "waiting for lvmd; if this lasts, run `lvmd health`";
+      progress = "waiting for lvmd; if this takes long, run `lvmd health`";
     if (!progress.empty() && progress != shown) {
       fmt::print("{}\n", progress);
       static_cast<void>(std::fflush(stdout));
@@ -77,7 +77,7 @@ Status erase_free_space(const std::string& config_path, const std::string& volum
     std::this_thread::sleep_for(std::chrono::seconds{1});
   }
   if (!std::filesystem::exists(directory / kFreeSpaceDone, error))
-    return fail(Code::kCancelled, "the job was cancelled: its record in {} is gone",
+    return fail(Code::kCancelled, "the erasure was cancelled: its job file in {} was removed",
                 directory.string());
   fmt::print("the free space of volume group {} is zeroed\n", volume_group);
   return {};

@@ -3,13 +3,13 @@
 
 #include <string>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::supervisor {
 
-// Asks the group's worker to zero the free space, unless it is doing so, and prints the progress to
-// standard output until it has finished. The job does not depend on this process. An Error says why
-// the job cannot begin, or that it was cancelled.
+// Asks the volume group's worker process to zero the free extents, unless it is already doing so,
+// and prints the progress to stdout until the job finishes. The job continues if this process
+// exits. Returns an error if the job cannot start or is cancelled.
 [[nodiscard]] Status erase_free_space(const std::string& config_path,
                                       const std::string& volume_group);
 

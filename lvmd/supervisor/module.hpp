@@ -1,6 +1,5 @@
-// A part of the supervisor that starts processes of its own.
-//
-// The supervisor uses modules through this interface only. modules.cpp registers them.
+// The interface between the supervisor (the `lvmd` process) and its modules. Each module starts the
+// child processes for one feature, such as volumes or mounts.
 #pragma once
 
 #include <poll.h>
@@ -14,41 +13,40 @@
 #include <vector>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/config/config.hpp"
-#include "lvmd/supervisor/accounts.hpp"
 #include "lvmd/supervisor/child.hpp"
 
 namespace lvmd::supervisor {
 
 using Clock = std::chrono::steady_clock;
 
-// A process that runs as long as lvmd does, with a channel to the server [P-RUN-6].
+// A long-running child process that has a channel to lvmd-server [P-RUN-6].
 struct ServiceProcess {
-  // "lvmd-worker vg0". Unique; appears in the log and in metrics.
+  // A unique name for the log and for metrics, such as "lvmd-worker vg0".
   std::string name;
   // Must live as long as the module.
   const ProgramFile* program = nullptr;
   std::vector<std::string> arguments;
-  // Runs in the child before its exec, as Program::confine.
+  // Drops privileges between fork and exec. See Program::confine.
   std::function<Status()> confine;
-  // Makes the first frame on the control channel from the configuration in force. The frame carries
-  // the process's end of its channel to the server.
+  // Builds the first message (frame) for the child from the current configuration. The frame
+  // carries the child's end of its channel to the server.
   std::function<internal::ControlFrame()> setup;
-  // The frame that carries the other end to the server.
+  // The frame that passes the other end of that channel to the server.
   internal::ControlFrame attached{};
-  // Whether the process gets a frame for each new configuration, which it acknowledges with
-  // `configured`.
-  bool is_configured = false;
-  // Not empty: a stop waits for the process and never kills it, because it may be running an LVM
-  // command. The status of lvmd.service shows this text for a process the stop waits for ("vg0").
-  std::string finishes{};
+  // Whether the process receives configuration updates, each of which it must acknowledge.
+  bool accepts_reloads = false;
+  // If not empty, a shutdown waits for the process and never kills it, because it may be running an
+  // LVM command. `systemctl status` shows this text, such as "vg0", during the wait.
+  std::string shutdown_label{};
 };
 
-// The supervisor's services for its modules. One thread.
+// The facilities that the supervisor provides to its modules. Not thread-safe.
 class Host {
  public:
-  // Sends the frame to the running server; drops it when none runs. The caller keeps `fds`.
+  // Sends the frame to the server, or drops it if no server is running. The caller still owns
+  // `fds`.
   virtual void send_to_server(const internal::ControlFrame& frame,
                               std::span<const int> fds = {}) = 0;
 
@@ -56,50 +54,49 @@ class Host {
   ~Host() = default;
 };
 
-// Called on one thread, the supervisor's loop. No function may block.
+// The supervisor calls all methods from its event loop, so they must not block.
 class Module {
  public:
   virtual ~Module() = default;
 
-  // The processes to run with the configuration in force. The supervisor starts them again when
-  // they end. A module starts other processes, for one job each, itself.
+  // Returns the processes that the current configuration needs. The supervisor restarts them when
+  // they exit. The module itself starts any short-lived processes.
   [[nodiscard]] virtual std::vector<ServiceProcess> processes() const { return {}; }
-  // Adds the module's part to the setup of a server that is being started.
+  // Adds the module's settings to the first frame that a new server process receives.
   virtual void add_setup(internal::ServerSetup& /*setup*/) const {}
   virtual void reconfigure(const config::Config& /*config*/) {}
 
   // Handles the server's event and returns true if it belongs to this module. The event may contain
   // credentials.
   [[nodiscard]] virtual bool handle(internal::ChildEvent& /*event*/) { return false; }
-  // lvmd stops: the module must not start a process any more.
+  // Called when lvmd shuts down. The module must not start any more processes.
   virtual void stop() {}
 
-  // A descriptor to poll. process() is called when it is ready, and when next_due() has passed.
+  // Returns a descriptor to poll. process() is called when it is ready or next_due() has passed.
   [[nodiscard]] virtual std::optional<pollfd> polled() const { return std::nullopt; }
   [[nodiscard]] virtual std::optional<Clock::time_point> next_due() const { return std::nullopt; }
   virtual void process(Clock::time_point /*now*/) {}
-  // A child of the supervisor has ended (SIGCHLD). Reaps those of the module.
+  // Called on SIGCHLD. Reaps the processes that the module started itself.
   virtual void reap() {}
 };
 
 using Modules = std::vector<std::unique_ptr<Module>>;
 
-// The arguments for making modules.
 struct ModuleContext {
   config::Config config;
-  // The folder of lvmd's other programs.
+  // The directory that contains lvmd's other executables.
   std::string program_directory;
   std::string runtime_directory;
   std::string state_directory;
-  // The account of lvmd-server.
+  // The user and group that lvmd-server runs as.
   Account server;
 };
 
-// Opens the modules' programs and creates their folders. An Error names what is missing. `host`
-// must outlive the modules; it runs no server yet.
+// Creates the modules, opens their executables and creates their directories. `host` must outlive
+// the modules. The server is not running yet.
 using MakeModules = Result<Modules> (*)(const ModuleContext& context, Host& host);
 
-// The modules of lvmd (modules.cpp).
+// Defined in lvmd/programs/supervisor_modules.cpp.
 [[nodiscard]] Result<Modules> make_modules(const ModuleContext& context, Host& host);
 
 }  // namespace lvmd::supervisor

@@ -28,11 +28,11 @@ constexpr std::array kIgnoredBoolean{"--logtostderr",  "--alsologtostderr",  "--
 
 constexpr std::string_view kDescription =
     "lvmd manages the LVM volumes of this node for clients on a Unix socket (gRPC).\n"
-    "Without a sub-command it serves in the foreground until SIGTERM, as systemd starts it.";
+    "Without a subcommand, it runs in the foreground until it receives SIGTERM.";
 
 }  // namespace
 
-Parsed parse_command_line(int argc, const char* const* argv) {
+ParsedCommandLine parse_command_line(int argc, const char* const* argv) {
   Options options;
   options.config_path = config::kDefaultConfigPath;
   CLI::App app{std::string{kDescription}, "lvmd"};
@@ -62,11 +62,12 @@ Parsed parse_command_line(int argc, const char* const* argv) {
   accept->add_option("VG", options.volume_group, "the name of the volume group")->required();
 
   CLI::App* const csi = app.add_subcommand("csi", "commands for the CSI driver of this node");
-  CLI::App* const release = csi->add_subcommand(
-      "release-staging",
-      "unmount the driver's staging mounts before another driver takes over; pods keep theirs. "
-      "Exit 0 when none is left");
-  release->add_option("--config", options.config_path, "the configuration file (for the key csi)")
+  CLI::App* const release =
+      csi->add_subcommand("release-staging",
+                          "unmount the driver's staging mounts before another driver takes over; "
+                          "pods keep their mounts. Exit 0 when no staging mount is left");
+  release
+      ->add_option("--config", options.config_path, "the configuration file (for its csi section)")
       ->capture_default_str();
   csi->require_subcommand(1);
   app.require_subcommand(0, 1);
@@ -76,7 +77,7 @@ Parsed parse_command_line(int argc, const char* const* argv) {
                  "loopback address and port; 0 disables metrics");
 
   // An empty group hides the flags from --help.
-  const auto note = [&options](const std::string& name) { options.without_effect.push_back(name); };
+  const auto note = [&options](const std::string& name) { options.ignored_flags.push_back(name); };
   app.add_option("--lvm-path", options.lvm_path)->group("");
   // CLI11 2.4 accepts -v and --v only as two names of one option.
   for (const std::string name : kIgnoredWithValue)

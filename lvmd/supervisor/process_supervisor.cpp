@@ -3,13 +3,11 @@
 #include <fmt/format.h>
 #include <sys/wait.h>
 
-#include <algorithm>
 #include <array>
 #include <csignal>
-#include <utility>
 
-#include "lvmd/base/files.hpp"
-#include "lvmd/base/log.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/supervisor/sandbox.hpp"
@@ -17,17 +15,16 @@
 namespace lvmd::supervisor {
 namespace {
 
-// The supervisor pings every child at this interval and kills one that has not answered within the
-// limit. Together they stay below 20 s.
+// The supervisor pings every child at this interval and kills one that does not respond within the
+// timeout. Together they stay below 20 s.
 constexpr std::chrono::seconds kPingInterval{5};
-constexpr std::chrono::seconds kSilenceLimit{9};
+constexpr std::chrono::seconds kPingTimeout{9};
 // A check that is later than this means that the host or lvmd itself was paused.
 constexpr std::chrono::seconds kPauseSuspected{3};
 // The time within which the kernel should end a killed process.
-constexpr std::chrono::seconds kDyingTime{2};
+constexpr std::chrono::seconds kKillTimeout{2};
 
-// Whether the process is stopped by SIGSTOP or a debugger: the state in /proc/<pid>/stat follows
-// the name in parentheses.
+// Detects SIGSTOP or a debugger. In /proc/<pid>/stat, the state follows the name in parentheses.
 bool is_stopped(pid_t pid) {
   const std::string line = first_line(fmt::format("/proc/{}/stat", pid));
   const std::size_t end = line.rfind(") ");
@@ -66,8 +63,8 @@ void ProcessSupervisor::update_slots() {
 
 void ProcessSupervisor::start_due(Clock::time_point now) {
   if (stopping_) return;
-  // Not earlier: a server that still serves their groups would report them as lost.
-  if (settled()) end_retired();
+  // Wait for the server, which would otherwise report the removed volume groups as lost.
+  if (is_config_applied()) end_retired();
   const auto start_one = [this, now](std::string_view name, Slot& slot) {
     if (slot.child || slot.retired || slot.due > now) return;
     if (auto started = start(slot); !started) {
@@ -76,8 +73,8 @@ void ProcessSupervisor::start_due(Clock::time_point now) {
     }
   };
   start_one(kServer, server_);
-  // A server that does not serve the group of a process yet would drop its channel.
-  if (!server_.child || !settled()) return;
+  // The server would drop the channel of a process whose volume group it does not know yet.
+  if (!server_.child || !is_config_applied()) return;
   for (auto& [name, slot] : slots_) start_one(name, slot);
 }
 
@@ -86,23 +83,24 @@ std::optional<Clock::time_point> ProcessSupervisor::next_due() const {
   Clock::time_point next = next_check_;
   for (const auto& [name, slot] : slots_) {
     if (slot.child || slot.retired) continue;
-    if (&slot == &server_ || (server_.child && settled())) next = std::min(next, slot.due);
+    if (&slot == &server_ || (server_.child && is_config_applied()))
+      next = std::min(next, slot.due);
   }
   return next;
 }
 
 void ProcessSupervisor::reap(Clock::time_point now) {
-  for (auto& [name, slot] : slots_) collect(name, slot, now);
+  for (auto& [name, slot] : slots_) reap_child(name, slot, now);
 }
 
-void ProcessSupervisor::collect(std::string_view name, Slot& slot, Clock::time_point now) {
+void ProcessSupervisor::reap_child(std::string_view name, Slot& slot, Clock::time_point now) {
   if (!slot.child) return;
   int status = 0;
   if (::waitpid(slot.child->pid, &status, WNOHANG) != slot.child->pid) return;
-  if (WIFEXITED(status) && WEXITSTATUS(status) == ipc::kExitOtherVersion)
+  if (WIFEXITED(status) && WEXITSTATUS(status) == ipc::kExitVersionMismatch)
     other_version_ = std::string{name};
   if (slot.retired) {
-    log::info(fmt::format("{} (pid {}) has ended: no device class names its volume group any more",
+    log::info(fmt::format("{} (pid {}) has exited: no device class uses its volume group any more",
                           name, slot.child->pid));
   } else if (!stopping_) {
     slot.due = now + slot.delay.next(now - slot.child->started);
@@ -126,8 +124,7 @@ void ProcessSupervisor::on_readable(int fd) {
     if (!slot.child || slot.child->control.fd() != fd) continue;
     auto event = slot.child->control.receive<internal::ChildEvent>();
     if (!event) log::warning(fmt::format("{}: {}", name, event.error().message));
-    // At the end of the channel SIGCHLD follows. Until then poll() must not report the channel
-    // again.
+    // SIGCHLD follows when the channel closes. Until then, poll() must not report it again.
     if (!event || !*event)
       slot.child->control = {};
     else
@@ -138,19 +135,19 @@ void ProcessSupervisor::on_readable(int fd) {
 
 void ProcessSupervisor::on_message(Slot& slot, internal::ChildEvent& message) {
   if (message.has_configured()) {
-    slot.taken = message.configured().generation();
+    slot.acknowledged = message.configured().generation();
     send_configuration(slot);
   } else if (message.has_ready()) {
     slot.child->ready = true;
     if (&slot == &server_) serving_ = true;
   } else if (message.has_alive()) {
     if (message.alive().number() == slot.ping) slot.pinged.reset();
-    slot.last_answer = monotonic_now();
+    slot.last_response = monotonic_now();
   } else if (message.has_busy()) {
     slot.step = message.busy().command();
   } else if (message.has_idle()) {
     slot.step.clear();
-    // The child answers the pings that waited meanwhile now.
+    // Restart the timeout, because the child only now reads the pending ping.
     if (slot.pinged) slot.pinged = Clock::now();
   } else if (&slot == &server_) {
     for (const auto& module : *modules_)
@@ -165,43 +162,42 @@ void ProcessSupervisor::check_liveness(Clock::time_point now) {
   for (auto& [name, slot] : slots_) {
     if (!slot.child || !slot.child->control) continue;
     if (late && slot.pinged) slot.pinged = now;
-    check_answer(name, slot, now);
+    check_response(name, slot, now);
     ping(slot, now);
   }
 }
 
 void ProcessSupervisor::ping(Slot& slot, Clock::time_point now) {
-  // No ping for a child that is starting or has not answered the last one: waiting pings must not
-  // fill its channel.
+  // Send at most one ping at a time, so that pings cannot fill the child's channel.
   if (!slot.child->ready || slot.pinged || slot.killed) return;
   internal::ControlFrame frame;
   frame.mutable_ping()->set_number(++slot.ping);
   if (&slot == &server_)
     for (const auto& [name, other] : slots_) {
-      if (!other.child || other.last_answer == MonotonicTime{}) continue;
+      if (!other.child || other.last_response == MonotonicTime{}) continue;
       internal::Heartbeat& heartbeat = *frame.mutable_ping()->add_heartbeats();
       heartbeat.set_child(name);
-      heartbeat.set_at(other.last_answer.nanoseconds);
+      heartbeat.set_at(other.last_response.nanoseconds);
     }
   slot.pinged = now;
-  // If the send fails, the child has ended; reap() handles it.
+  // If the send fails, the child has exited, and reap() handles that.
   static_cast<void>(send(*slot.child, frame));
 }
 
-void ProcessSupervisor::check_answer(std::string_view name, Slot& slot, Clock::time_point now) {
+void ProcessSupervisor::check_response(std::string_view name, Slot& slot, Clock::time_point now) {
   if (slot.killed) {
-    if (now - *slot.killed >= kDyingTime && !std::exchange(slot.logged_unkillable, true))
+    if (now - *slot.killed >= kKillTimeout && !std::exchange(slot.logged_unkillable, true))
       log::error(
-          fmt::format("{} (pid {}) hangs in the kernel and can't be killed: lvmd "
-                      "starts it again when it has ended",
+          fmt::format("{} (pid {}) hangs in the kernel and can't be killed: lvmd will restart it "
+                      "after it exits",
                       name, slot.child->pid));
     return;
   }
-  if (!slot.pinged || now - *slot.pinged < kSilenceLimit) return;
-  // During a step a process may be silent, unless it is stopped.
+  if (!slot.pinged || now - *slot.pinged < kPingTimeout) return;
+  // A busy process need not respond, unless a signal has stopped it.
   if (!slot.step.empty() && !is_stopped(slot.child->pid)) return;
   log::error(
-      fmt::format("{} (pid {}) has not answered for {} s: killed", name, slot.child->pid,
+      fmt::format("{} (pid {}) has not responded for {} s: killing it", name, slot.child->pid,
                   std::chrono::duration_cast<std::chrono::seconds>(now - *slot.pinged).count()));
   ::kill(slot.child->pid, SIGKILL);
   slot.killed = now;
@@ -216,38 +212,39 @@ void ProcessSupervisor::stop() {
     if (auto sent = send(*server_.child, frame); !sent)
       log::warning(fmt::format("{}: {}", kServer, sent.error().message));
   }
-  // A worker ends after its command because its channel closes, not because of a signal.
+  // Closing the channel, unlike a signal, lets a worker finish its command before it exits.
   for (auto& [name, slot] : slots_)
     if (&slot != &server_ && slot.child) slot.child->control = {};
 }
 
 void ProcessSupervisor::kill_remaining() {
   for (const auto& [name, slot] : slots_)
-    if (slot.child && (!slot.process || slot.process->finishes.empty()))
+    if (slot.child && (!slot.process || slot.process->shutdown_label.empty()))
       ::kill(slot.child->pid, SIGKILL);
 }
 
-void ProcessSupervisor::leave_behind() {
-  if (std::exchange(left_behind_, true)) return;
+void ProcessSupervisor::stop_waiting_for_children() {
+  if (std::exchange(stopped_waiting_, true)) return;
   for (const auto& [name, slot] : slots_) {
     if (!slot.child || &slot == &server_) continue;
     log::warning(fmt::format(
-        "{} (pid {}) still runs{}: lvmd stops without it, and it ends by itself", name,
-        slot.child->pid, slot.step.empty() ? "" : fmt::format(" in \"{}\"", slot.step)));
+        "{} (pid {}) is still running{}: lvmd stops without waiting for it, and it will exit on "
+        "its own",
+        name, slot.child->pid, slot.step.empty() ? "" : fmt::format(" in \"{}\"", slot.step)));
   }
 }
 
-bool ProcessSupervisor::all_gone() const {
-  if (left_behind_) return !server_.child;
+bool ProcessSupervisor::all_exited() const {
+  if (stopped_waiting_) return !server_.child;
   return std::ranges::none_of(slots_,
                               [](const auto& item) { return item.second.child.has_value(); });
 }
 
-std::vector<std::string> ProcessSupervisor::unfinished() const {
+std::vector<std::string> ProcessSupervisor::pending_shutdown_labels() const {
   std::vector<std::string> subjects;
   for (const auto& [name, slot] : slots_)
-    if (slot.child && slot.process && !slot.process->finishes.empty())
-      subjects.push_back(slot.process->finishes);
+    if (slot.child && slot.process && !slot.process->shutdown_label.empty())
+      subjects.push_back(slot.process->shutdown_label);
   return subjects;
 }
 
@@ -257,15 +254,15 @@ Status ProcessSupervisor::send(Child& child, const internal::ControlFrame& frame
   return child.control.send(frame, fds);
 }
 
-void ProcessSupervisor::adopt(Slot& slot, Child child) const {
+void ProcessSupervisor::assign_child(Slot& slot, Child child) const {
   slot.child = std::move(child);
   slot.step.clear();
   slot.pinged.reset();
-  slot.last_answer = {};
+  slot.last_response = {};
   slot.killed.reset();
   slot.logged_unkillable = false;
   // The child's setup contains the configuration.
-  slot.sent = slot.taken = generation_;
+  slot.sent = slot.acknowledged = generation_;
 }
 
 void ProcessSupervisor::reconfigure(const internal::ClassCatalog& catalog,
@@ -275,13 +272,12 @@ void ProcessSupervisor::reconfigure(const internal::ClassCatalog& catalog,
   *server_spec_.setup.mutable_catalog() = catalog;
   update_slots();
   for (auto& [name, slot] : slots_)
-    if (slot.process && slot.process->is_configured) send_configuration(slot);
+    if (slot.process && slot.process->accepts_reloads) send_configuration(slot);
   send_configuration(server_);
 }
 
 void ProcessSupervisor::end_retired() {
-  // A process ends when its channel closes. If it is needed again, it is started after it has
-  // ended.
+  // A process exits when its channel closes. If it is needed again, it restarts after that.
   for (auto& [name, slot] : slots_)
     if (slot.retired && slot.child) slot.child->control = {};
   std::erase_if(slots_, [](const auto& item) { return item.second.retired && !item.second.child; });
@@ -304,7 +300,8 @@ void ProcessSupervisor::send_to_server(const internal::ControlFrame& frame,
 }
 
 void ProcessSupervisor::send_configuration(Slot& slot) {
-  if (!slot.child || !slot.child->control || slot.sent == generation_ || slot.sent != slot.taken)
+  if (!slot.child || !slot.child->control || slot.sent == generation_ ||
+      slot.sent != slot.acknowledged)
     return;
   internal::ControlFrame frame;
   internal::Configuration& configuration = *frame.mutable_configuration();
@@ -312,14 +309,14 @@ void ProcessSupervisor::send_configuration(Slot& slot) {
   *configuration.mutable_catalog() = server_spec_.setup.catalog();
   *configuration.mutable_volume_groups() = server_spec_.setup.volume_groups();
   slot.sent = generation_;
-  // If the send fails, the child has ended; the setup of its successor contains the configuration.
+  // If the send fails, the child has exited. Its replacement gets the configuration in its setup.
   if (auto sent = send(*slot.child, frame); !sent)
     log::notice(fmt::format("pid {} did not get the new configuration: {}", slot.child->pid,
                             sent.error().message));
 }
 
-bool ProcessSupervisor::settled() const {
-  return !server_.child || !server_.child->control || server_.taken == generation_;
+bool ProcessSupervisor::is_config_applied() const {
+  return !server_.child || !server_.child->control || server_.acknowledged == generation_;
 }
 
 Status ProcessSupervisor::start(Slot& slot) {
@@ -331,7 +328,7 @@ Status ProcessSupervisor::start_server() {
                    spawn({.file = server_spec_.program, .arguments = {}, .confine = [this] {
                             return confine_server(server_spec_.account);
                           }}));
-  adopt(server_, std::move(child));
+  assign_child(server_, std::move(child));
   internal::ControlFrame frame;
   internal::ServerSetup& setup = *frame.mutable_server();
   setup = server_spec_.setup;
@@ -353,7 +350,7 @@ Status ProcessSupervisor::start_process(Slot& slot) {
   ASSIGN_OR_RETURN(auto child, spawn({.file = *process.program,
                                       .arguments = process.arguments,
                                       .confine = process.confine}));
-  adopt(slot, std::move(child));
+  assign_child(slot, std::move(child));
   const std::array own_end{to_server.first.fd()};
   RETURN_IF_ERROR(send(*slot.child, process.setup(), own_end));
   const std::array server_end{to_server.second.fd()};

@@ -5,9 +5,11 @@
 #include <grp.h>
 #include <linux/capability.h>
 #include <sched.h>
+#include <seccomp.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -15,29 +17,55 @@
 #include <array>
 #include <cerrno>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
+#include <type_traits>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/supervisor/syscall_filter.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/unique_c.hpp"
+#include "lib/base/unique_fd.hpp"
 
 namespace lvmd::supervisor {
 namespace {
 
-// The mount point on which the new /dev is assembled. It exists on every host; the mount stays in
-// this namespace.
+using Filter = UniqueC<std::remove_pointer_t<scmp_filter_ctx>, &seccomp_release>;
+
+Status check(int error, const char* what) {
+  if (error == 0) return {};
+  return fail_errno(-error, fmt::format("seccomp: {}", what));
+}
+
+// Makes the calls in kServerDeniedCalls fail with EPERM, in this process and the programs that it
+// executes. Also forbids all sockets except Unix sockets.
+Status filter_server_syscalls() {
+  const Filter filter{seccomp_init(SCMP_ACT_ALLOW)};
+  if (!filter) return fail(Code::kInternal, "seccomp: the filter can't be allocated");
+  for (const char* const name : kServerDeniedCalls) {
+    const int number = seccomp_syscall_resolve_name(name);
+    if (number < 0) continue;
+    RETURN_IF_ERROR(check(
+        seccomp_rule_add_array(filter.get(), SCMP_ACT_ERRNO(EPERM), number, 0, nullptr), name));
+  }
+  // libseccomp's SCMP_A0 is a C99 compound literal, which C++ does not have.
+  const scmp_arg_cmp not_unix{.arg = 0, .op = SCMP_CMP_NE, .datum_a = AF_UNIX, .datum_b = 0};
+  RETURN_IF_ERROR(check(seccomp_rule_add_array(filter.get(), SCMP_ACT_ERRNO(EAFNOSUPPORT),
+                                               SCMP_SYS(socket), 1, &not_unix),
+                        "socket"));
+  return check(seccomp_load(filter.get()), "loading the filter");
+}
+
+// The new /dev is assembled here. The directory exists on every host, which never sees the mount.
 constexpr const char* kStage = "/mnt";
 constexpr std::array<const char*, 5> kDeviceNodes{"null", "zero", "full", "random", "urandom"};
 
-// The memory limit of the server. Buffers for callers are bounded within it [P-SOCK-25]; the limit
-// is a safeguard, and beyond it the server aborts. It includes the stacks of threads, which are
-// smaller than by default because there are two threads per volume group.
+// The server aborts above this memory limit. It is only a safeguard, because request buffers have
+// lower limits [P-SOCK-25]. It includes thread stacks, which are smaller than the default because
+// there are two threads per volume group.
 constexpr rlim_t kServerData = rlim_t{1} << 30U;
 constexpr rlim_t kServerStack = rlim_t{1} << 20U;
 
-// A lower score than the parent's needs CAP_SYS_RESOURCE, which a container may lack. lvmd works
-// without it.
+// Lowering the score needs CAP_SYS_RESOURCE, which a container may lack, so failure is not fatal.
 void set_oom_score(int score) {
   const std::string text = fmt::format("{}", score);
   const UniqueFd file{::open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC)};

@@ -1,21 +1,20 @@
-// Confines a child after its fork and before its exec.
-//
-// The unit gives the rights that all children need together, and the supervisor confines each child
-// here. Call these functions in the forked child only: they can't be undone.
+// Drops the privileges of a child process. lvmd.service grants what all children need together, and
+// the supervisor restricts each one. Call these functions only between fork and exec: they cannot
+// be undone.
 #pragma once
 
-#include "lvmd/base/result.hpp"
-#include "lvmd/supervisor/accounts.hpp"
+#include "lib/base/result.hpp"
+#include "lvmd/supervisor/child.hpp"
 #include "lvmd/supervisor/rights.hpp"
 
 namespace lvmd::supervisor {
 
-// Confines lvmd-server: runs as `account` without supplementary groups, capabilities and new
-// privileges; network, IPC and mount namespaces of its own with a /dev of null, zero, full, random
-// and urandom; a seccomp filter; a memory limit, and the highest OOM score.
+// Confines lvmd-server. It runs as `account`, with no_new_privs and without supplementary groups or
+// capabilities. It gets its own network, IPC and mount namespaces, a /dev without block devices, a
+// seccomp filter, a memory limit and a high OOM score.
 [[nodiscard]] Status confine_server(const Account& account);
 
-// Confines a child that stays root: it and the programs it executes have these rights only.
+// Restricts a child that keeps running as root, and every program that it executes, to `rights`.
 [[nodiscard]] Status confine(const Rights& rights);
 
 }  // namespace lvmd::supervisor

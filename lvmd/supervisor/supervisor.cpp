@@ -21,17 +21,15 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/state_directory.hpp"
-#include "lvmd/base/this_process.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/state_directory.hpp"
+#include "lib/base/this_process.hpp"
 #include "lvmd/config/reload.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/supervisor/listening_sockets.hpp"
-#include "lvmd/supervisor/metrics_listener.hpp"
 #include "lvmd/supervisor/module.hpp"
 #include "lvmd/supervisor/process_supervisor.hpp"
-#include "lvmd/supervisor/socket_unit.hpp"
 #include "lvmd/supervisor/systemd_notify.hpp"
 
 namespace lvmd::supervisor {
@@ -42,14 +40,13 @@ using std::chrono_literals::operator""s;
 
 constexpr const char* kServerUser = "lvmd-server";
 
-// The time that a stop waits for LVM commands and the calls that wait for them. A worker that takes
-// longer finishes its command after lvmd has stopped, and ends then. The unit's TimeoutStopSec is
-// 30 s [P-STOP-2].
+// How long a shutdown waits for LVM commands and their calls. A worker that takes longer finishes
+// its command after lvmd has exited. The unit's TimeoutStopSec is 30 s [P-STOP-2].
 constexpr auto kWorkerStopLimit = 20s;
-// The time for the server's last answers once no worker runs. It normally ends long before.
+// How long the server may take to send its last responses after all workers have exited.
 constexpr auto kServerStopLimit = 5s;
 
-// The folder of the other programs: of this installation, or LVMD_LIBEXEC for a build tree.
+// LVMD_LIBEXEC overrides the installed directory, so that lvmd can run from a build tree.
 std::string libexec_directory() {
   const char* const configured = std::getenv("LVMD_LIBEXEC");  // NOLINT(concurrency-mt-unsafe)
   return configured != nullptr ? configured : LVMD_LIBEXECDIR;
@@ -60,7 +57,7 @@ Status make_directory(const char* path, mode_t mode) {
   return fail_errno(errno, path);
 }
 
-// P-SOCK-6: an explicit group must exist, the default one may be missing.
+// A configured Unix group must exist, but the default group may be missing [P-SOCK-6].
 Result<std::optional<gid_t>> socket_group(const std::string& name, std::string_view fallback) {
   const auto found = find_group(name);
   if (!found && name != fallback)
@@ -69,13 +66,12 @@ Result<std::optional<gid_t>> socket_group(const std::string& name, std::string_v
                 name);
   if (!found)
     log::warning(
-        fmt::format("group {} does not exist: only root may use its socket; "
-                    "systemd-sysusers creates it",
+        fmt::format("group {} does not exist: only root may use its socket; run systemd-sysusers "
+                    "to create the group",
                     name));
   return found;
 }
 
-// Describes the next socket of the server's setup frame. Absent groups are left out.
 void describe_socket(internal::ServerSetup& setup, internal::ListeningSocket::Kind kind,
                      const std::string& path, std::initializer_list<std::optional<gid_t>> groups) {
   internal::ListeningSocket& socket = *setup.add_listening_sockets();
@@ -85,7 +81,7 @@ void describe_socket(internal::ServerSetup& setup, internal::ListeningSocket::Ki
     if (group) socket.add_group_ids(*group);
 }
 
-// The sockets of gRPC, in the order of their descriptions in the setup.
+// Returns the gRPC sockets in the order in which prepare() adds them to the setup.
 std::vector<SocketSpec> socket_specs(const config::Config& config, std::optional<gid_t> full_group,
                                      std::optional<gid_t> read_only_group) {
   std::vector<SocketSpec> specs{
@@ -94,7 +90,7 @@ std::vector<SocketSpec> socket_specs(const config::Config& config, std::optional
   if (!config.csi) return specs;
   for (const std::string& path :
        {config.csi->socket_path(), config.csi->registration_socket_path()})
-    specs.push_back({.key = "a socket of csi",
+    specs.push_back({.key = "the path of a CSI socket",
                      .path = path,
                      .group = std::nullopt,
                      .unit = kCsiSocketUnit,
@@ -118,7 +114,7 @@ void describe_csi(internal::ServerSetup& setup, const config::CsiSettings& csi) 
   message.set_max_volumes(static_cast<std::int64_t>(csi.max_volumes));
 }
 
-Result<ServerSpec> prepare(const Start& start) {
+Result<ServerSpec> prepare(const StartupConfig& start) {
   const config::Config& config = start.config;
   ASSIGN_OR_RETURN(auto program, ProgramFile::open(libexec_directory() + "/lvmd-server"));
   ASSIGN_OR_RETURN(const auto account, find_user(kServerUser));
@@ -127,7 +123,7 @@ Result<ServerSpec> prepare(const Start& start) {
   const std::string read_only_name{config::kReadOnlySocketGroup};
   ASSIGN_OR_RETURN(const auto read_only_group,
                    socket_group(read_only_name, config::kReadOnlySocketGroup));
-  // The server opens files of modules below this folder.
+  // The unprivileged server must be able to open the modules' files below this directory.
   RETURN_IF_ERROR(make_directory(kRuntimeDirectory, 0711));
   RETURN_IF_ERROR(make_directory(kStateDirectory, 0700));
   ASSIGN_OR_RETURN(auto sockets,
@@ -154,7 +150,7 @@ Result<ServerSpec> prepare(const Start& start) {
                     .sockets = std::move(sockets)};
 }
 
-// The main loop: signals, the children's channels, due restarts, systemd.
+// The event loop. It handles signals, the children's channels, restarts and systemd notifications.
 class Loop {
  public:
   Loop(ServerSpec server, UniqueFd signals, config::Config config, std::string config_path)
@@ -178,11 +174,11 @@ class Loop {
       supervisor_.check_liveness(Clock::now());
       if (stopping_) enforce_stop_limits(Clock::now());
       notify_systemd();
-      if (stopping_ && supervisor_.all_gone()) return {};
+      if (stopping_ && supervisor_.all_exited()) return {};
       // lvmd was started during an upgrade. The next start uses the files of one version.
       if (supervisor_.other_version())
         return fail(Code::kFailedPrecondition,
-                    "{} has another version than lvmd {}: lvmd exits to be started again",
+                    "the version of {} differs from lvmd {}: exiting so that lvmd can be restarted",
                     *supervisor_.other_version(), ipc::version());
       RETURN_IF_ERROR(wait());
     }
@@ -214,7 +210,7 @@ class Loop {
       if (const auto due = module->next_due()) sooner(*due);
     if (watchdog_) sooner(last_watchdog_ + *watchdog_);
     if (stopping_) {
-      // Each limit wakes the loop once: SIGCHLD reports the end of the killed processes.
+      // Each timeout wakes the loop only once. SIGCHLD then reports the killed processes.
       for (const auto moment : {stop_begun_ + kWorkerStopLimit, idle_since_ + kServerStopLimit})
         if (Clock::now() < moment) sooner(moment);
     }
@@ -242,7 +238,7 @@ class Loop {
     }
   }
 
-  // An invalid file changes nothing: the running configuration stays in force [P-RELOAD-1].
+  // If the file is invalid, the current configuration stays in effect [P-RELOAD-1].
   void reload() {
     if (announced_) notify_reloading();
     reloading_ = true;
@@ -254,13 +250,13 @@ class Loop {
         if (first.empty()) first = finding;
         log::error(finding);
       }
-      log::error(fmt::format("{} is not reloaded: the running configuration stays in force",
+      log::error(fmt::format("{} was not reloaded: the running configuration stays in force",
                              config_path_));
       status_ = fmt::format("serving; the reload was refused: {}", first);
       return;
     }
     for (const std::string& warning : reloaded->warnings) log::warning(warning);
-    log::notice(fmt::format("{} is reloaded: {}", config_path_,
+    log::notice(fmt::format("reloaded {}: {}", config_path_,
                             config::describe_change(config_.catalog, reloaded->config.catalog)));
     status_ = "serving";
     config_ = std::move(reloaded->config);
@@ -275,7 +271,7 @@ class Loop {
       notify_ready(status_);
       log::info("serving");
     }
-    if (reloading_ && supervisor_.settled()) {
+    if (reloading_ && supervisor_.is_config_applied()) {
       reloading_ = false;
       if (announced_) notify_ready(status_);
     }
@@ -286,12 +282,12 @@ class Loop {
   }
 
   void enforce_stop_limits(Clock::time_point now) {
-    const std::vector<std::string> running = supervisor_.unfinished();
+    const std::vector<std::string> running = supervisor_.pending_shutdown_labels();
     const bool is_over = now - stop_begun_ >= kWorkerStopLimit;
     if (!running.empty() && !is_over) idle_since_ = now;
     if (is_over || now - idle_since_ >= kServerStopLimit) {
       supervisor_.kill_remaining();
-      supervisor_.leave_behind();
+      supervisor_.stop_waiting_for_children();
     }
     if (running == waited_for_) return;
     waited_for_ = running;
@@ -303,14 +299,13 @@ class Loop {
   ProcessSupervisor supervisor_;
   Modules modules_;
   UniqueFd signals_;
-  // The configuration in force.
   config::Config config_;
   std::string config_path_;
   std::string status_ = "serving";
   std::optional<std::chrono::microseconds> watchdog_;
   Clock::time_point last_watchdog_{};
   Clock::time_point stop_begun_{};
-  // The time since which no worker runs.
+  // When the last worker exited.
   Clock::time_point idle_since_{};
   std::vector<std::string> waited_for_;
   bool announced_ = false;
@@ -320,7 +315,7 @@ class Loop {
 
 }  // namespace
 
-Status run(const Start& start, MakeModules make_modules) {
+Status run(const StartupConfig& start, MakeModules make_modules) {
   ASSIGN_OR_RETURN(auto server, prepare(start));
   ASSIGN_OR_RETURN(auto signals, watch_signals({SIGTERM, SIGINT, SIGHUP, SIGCHLD}));
   ::umask(0022);

@@ -1,10 +1,10 @@
-// Runs lvmd from a valid configuration to the end of the last child.
+// The main loop of the supervisor, the `lvmd` process that starts and monitors all other processes.
 #pragma once
 
 #include <optional>
 #include <string>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/config/config.hpp"
 #include "lvmd/supervisor/module.hpp"
 
@@ -12,17 +12,16 @@ namespace lvmd::supervisor {
 
 inline constexpr const char* kRuntimeDirectory = "/run/lvmd";
 
-struct Start {
+struct StartupConfig {
   config::Config config;
-  // The file from which `config` was read.
   std::string config_path;
-  // Where metrics are served, by the file or the command line. Absent: no metrics.
+  // The metrics address from the configuration or the command line. Unset if metrics are disabled.
   std::optional<config::MetricsAddress> metrics;
 };
 
-// Opens the sockets, starts the children, notifies systemd, and returns when SIGTERM or SIGINT has
-// stopped everything. SIGHUP reloads the file. An Error when the start failed. Call it once, from a
-// single-threaded process.
-[[nodiscard]] Status run(const Start& start, MakeModules make_modules);
+// Opens the sockets, starts the children and notifies systemd. SIGHUP reloads the configuration.
+// Returns after SIGTERM or SIGINT has shut everything down, or with an error if startup failed.
+// Call it once, from a single-threaded process, because it forks.
+[[nodiscard]] Status run(const StartupConfig& start, MakeModules make_modules);
 
 }  // namespace lvmd::supervisor

@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <string>
 
-#include "lvmd/base/clock.hpp"
+#include "lib/base/clock.hpp"
 
 namespace lvmd::supervisor {
 namespace {
 
 void notify(const std::string& lines) {
-  // Without systemd the call does nothing. With it, a lost message leads to a time-out of systemd.
+  // The result is ignored, because systemd detects a lost message through its own timeout.
   static_cast<void>(sd_notify(/*unset_environment=*/0, lines.c_str()));
 }
 

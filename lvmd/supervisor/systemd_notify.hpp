@@ -20,7 +20,7 @@ void notify_status(std::string_view status);
 
 void notify_watchdog();
 
-// The interval within which systemd expects notify_watchdog(). Absent when the watchdog is off.
+// Returns how often systemd expects notify_watchdog(), or nullopt if the watchdog is disabled.
 [[nodiscard]] std::optional<std::chrono::microseconds> watchdog_interval();
 
 }  // namespace lvmd::supervisor

@@ -1,12 +1,12 @@
 # Restricts the permissions of rbac.yaml to one node. A reconciler can only write LogicalVolumes of
-# the node to which its token is bound: its own finalizer, label and annotations, and the status, with
-# the object's UID as the handle. It can also write the annotations
-# capacity.topolvm.io/* and capacity.topolvm.cybozu.com/* of this Node. So a compromised reconciler
-# cannot change the volumes of other nodes. The size of all that it writes is limited, because
-# csi-controller and the other nodes read these objects into their memory.
+# the node to which its token is bound: its own finalizer, label and annotations, and the status,
+# with the object's UID as the handle. It can also write the annotations capacity.topolvm.io/* and
+# capacity.topolvm.cybozu.com/* of this Node. So a compromised reconciler cannot change the volumes
+# of other nodes. The size of all that it writes is limited, because csi-controller and the other
+# nodes read these objects into their memory.
 #
-# The token of a pod contains the node of the pod (Kubernetes 1.31 or newer). Only the API server can
-# set it.
+# The token of a pod contains the node of the pod (Kubernetes 1.31 or newer). Only the API server
+# can set it.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

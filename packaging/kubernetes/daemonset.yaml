@@ -1,6 +1,6 @@
-# Runs lvmd-reconciler on every node with the label lvmd.io/node=true. lvmd must run there as a systemd
-# service. The pod is unprivileged: it accesses the node only through lvmd's socket, which the group
-# lvmd may open.
+# Runs lvmd-reconciler on every node with the label lvmd.io/node=true. lvmd must run there as a
+# systemd service. The pod is unprivileged: it accesses the node only through lvmd's socket, which
+# the group lvmd may open.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -39,8 +39,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
-        # The id of the group lvmd on the nodes, which may use the socket. This is the id that lvmd's
-        # package assigns. `getent group lvmd` on a node shows it.
+        # The id of the group lvmd on the nodes, which may use the socket. This is the id that
+        # lvmd's package assigns. `getent group lvmd` on a node shows it.
         supplementalGroups: [475]
         # On a host with SELinux, a container of the default type may not connect to the socket of a
         # host's service. This type grants no capability and has no effect on other hosts.
@@ -69,8 +69,8 @@ spec:
               port: http
             periodSeconds: 20
             timeoutSeconds: 5
-          # Not ready: lvmd or the API server is not available. The pod waits for both and need not be
-          # restarted.
+          # Not ready: lvmd or the API server is not available. The pod waits for both and need not
+          # be restarted.
           readinessProbe:
             httpGet:
               path: /readyz

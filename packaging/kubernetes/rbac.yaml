@@ -1,7 +1,7 @@
-# The service account of lvmd-reconciler and its permissions: read and patch LogicalVolumes and their
-# status, watch its node and write its capacity, and create events. It can neither create nor delete
-# LogicalVolumes, and cannot read other kinds of objects. admission-policy.yaml restricts the writes to
-# the node of the pod.
+# The service account of lvmd-reconciler and its permissions: read and patch LogicalVolumes and
+# their status, watch its node and write its capacity, and create events. It can neither create nor
+# delete LogicalVolumes, and cannot read other kinds of objects. admission-policy.yaml restricts the
+# writes to the node of the pod.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

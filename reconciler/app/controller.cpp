@@ -2,18 +2,16 @@
 
 #include <fmt/format.h>
 
-#include "lvmd/base/log.hpp"
-#include "reconciler/model/backoff.hpp"
+#include "lib/api/backoff.hpp"
+#include "lib/base/log.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
-// lvmd executes one call per volume group at a time. More workers keep one slow group from delaying
-// the others.
+// lvmd executes one call per VG at a time. With more workers, a slow VG does not delay the others.
 constexpr int kWorkers = 8;
-// The time after which an object that was deleted is looked at again, in case the store still shows
-// it.
-constexpr std::chrono::seconds kLookAgain{30};
+// The interval for rechecking a deleted object that the store's cache still returns.
+constexpr std::chrono::seconds kRecheckInterval{30};
 
 }  // namespace
 
@@ -26,8 +24,9 @@ Status Controller::start() {
   capacity_.emplace(store_, service_, mode_);
   orphans_.emplace(store_, service_, mode_, orphan_options_);
   if (use_service_ != nullptr)
-    use_watcher_.emplace(*use_service_, uses_,
-                         [this](const UseTable::Changes& changes) { wake_used(changes); });
+    use_watcher_.emplace(*use_service_, uses_, [this](const UseTable::Changes& changes) {
+      wake_for_csi_changes(changes);
+    });
   if (online_.are_enabled() && online_.backup_locations != nullptr && mode_ == Mode::kAct)
     backup_locations_.emplace(*online_.backup_locations, *online_.catalog, *online_.transfers);
   return {};
@@ -45,20 +44,20 @@ void Controller::stop() {
   }
   if (transfers_) transfers_->stop();
   if (backup_locations_) backup_locations_->stop();
-  // It stays in place after its stop, because readiness can be read until the end.
+  // The reporter is not destroyed, because the readiness probe may still read it.
   if (capacity_) capacity_->stop();
   if (orphans_) orphans_->stop();
   if (use_watcher_) use_watcher_->stop();
   workers_.clear();
 }
 
-// While an object waits for its retry, only a change of its request causes an earlier one: the
-// reconciler's own writes of the status come back as changes, too [R-FAIL-5].
+// Only a change outside the status ends the backoff, because the reconciler's own status writes
+// also arrive as changes [R-FAIL-5].
 void Controller::changed(const Key& key) {
   wake_dependents(key);
-  const auto shown = store_.get(key);
-  if (shown) times_.seen(*shown, ProvisioningTimes::Time::clock::now());
-  if (shown && tracker_.of(*shown).failures > 0) return;
+  const auto cached = store_.get(key);
+  if (cached) times_.start_timer(*cached, ProvisioningTimes::Time::clock::now());
+  if (cached && tracker_.of(*cached).failures > 0) return;
   queue_.add(key, WorkQueue::Clock::now());
 }
 
@@ -76,12 +75,12 @@ void Controller::wake_dependents(const Key& source) {
     queue_.add(waiting, WorkQueue::Clock::now());
 }
 
-// All objects of the store, because one that is being reconciled for the first time may have been
-// planned with the previous state.
-void Controller::wake_used(const UseTable::Changes& changes) {
+// Iterates over the store instead of the tracker, because an object in its first reconciliation may
+// have been planned with the previous state.
+void Controller::wake_for_csi_changes(const UseTable::Changes& changes) {
   for (const Key& key : store_.keys()) {
-    const auto shown = store_.get(key);
-    if (shown && (changes.are_all || changes.volumes.contains(shown->uid)))
+    const auto cached = store_.get(key);
+    if (cached && (changes.affects_all || changes.volumes.contains(cached->uid)))
       queue_.add(key, WorkQueue::Clock::now());
   }
 }
@@ -91,62 +90,63 @@ void Controller::forget(const Key& key) {
   times_.forget(key);
 }
 
-// A store can report for a moment, wrongly, that the object does not exist. The object must still
-// be looked at afterwards [R-RUN-6].
-bool Controller::still_exists(const LogicalVolume& shown) {
-  const auto now = store_.reread(shown.key);
-  if (now && now->uid == shown.uid) {
-    tracker_.forget(shown.key);
+// A store can briefly and wrongly report an object as deleted, so check again [R-RUN-6].
+bool Controller::still_exists(const LogicalVolume& cached) {
+  const auto now = store_.reread(cached.key);
+  if (now && now->uid == cached.uid) {
+    tracker_.forget(cached.key);
     return true;
   }
-  if (!stop_.stop_requested()) queue_.add(shown.key, WorkQueue::Clock::now() + kLookAgain);
+  if (!stop_.stop_requested()) queue_.add(cached.key, WorkQueue::Clock::now() + kRecheckInterval);
   return false;
 }
 
 void Controller::work() {
-  while (const auto key = queue_.take()) {
+  while (const auto key = queue_.pop()) {
     reconcile(*key);
     queue_.done(*key);
   }
 }
 
 void Controller::reconcile(const Key& key) {
-  const auto shown = store_.get(key);
-  if (!shown) {
+  const auto cached = store_.get(key);
+  if (!cached) {
     forget(key);
     return;
   }
-  if (tracker_.is_gone(*shown) && !still_exists(*shown)) return;
-  Reconciliation reconciliation{store_,  service_, tracker_.of(*shown), stop_.get_token(), mode_,
+  if (tracker_.is_gone(*cached) && !still_exists(*cached)) return;
+  Reconciliation reconciliation{store_,  service_, tracker_.of(*cached), stop_.get_token(), mode_,
                                 online_, &uses_};
   const auto begin = std::chrono::steady_clock::now();
   const ReconcileResult outcome = reconciliation.run();
-  const bool is_well = outcome == ReconcileResult::kSettled || outcome == ReconcileResult::kWaiting;
-  metrics_.reconciled(is_well || outcome == ReconcileResult::kGone,
+  const bool succeeded =
+      outcome == ReconcileResult::kSettled || outcome == ReconcileResult::kWaiting;
+  metrics_.reconciled(succeeded || outcome == ReconcileResult::kGone,
                       std::chrono::steady_clock::now() - begin);
   if (outcome == ReconcileResult::kGone) {
     times_.forget(key);
-    tracker_.note_gone(reconciliation.progress().seen);
-    // The store may not show the object any more, and it reports that only once.
+    tracker_.record_deleted(reconciliation.progress().seen);
+    // The store may have reported the deletion already, and does so only once.
     if (!store_.get(key))
       forget(key);
     else
-      queue_.add(key, WorkQueue::Clock::now() + kLookAgain);
+      queue_.add(key, WorkQueue::Clock::now() + kRecheckInterval);
     return;
   }
   ObjectProgress progress = reconciliation.progress();
-  if (const auto took = times_.finished(progress.seen, ProvisioningTimes::Time::clock::now()))
+  if (const auto took = times_.stop_timer(progress.seen, ProvisioningTimes::Time::clock::now()))
     metrics_.volume_provisioned(*took);
-  progress.failures = is_well ? 0 : progress.failures + 1;
-  tracker_.note(progress);
-  // The others may have waited for this object's volume. A store that does not watch the
-  // reconciler's own writes does not report it.
+  progress.failures = succeeded ? 0 : progress.failures + 1;
+  tracker_.save(progress);
+  // Other objects may be waiting for this volume. The directory store does not report the
+  // reconciler's own writes as changes.
   if (progress.failures == 0) wake_dependents(key);
   if (stop_.stop_requested()) return;
   if (outcome == ReconcileResult::kWaiting) schedule(reconciliation);
   if (progress.failures == 0) return;
-  const auto wait = retry_after(progress.failures, random_jitter(),
-                                outcome == ReconcileResult::kRefused ? kRefusalPace : Pace{});
+  const auto wait =
+      retry_after(progress.failures, random_jitter(),
+                  outcome == ReconcileResult::kRefused ? kRefusalBackoff : BackoffPolicy{});
   log::info(fmt::format("{}: trying again in {} ms", to_string(key), wait.count()));
   queue_.add(key, WorkQueue::Clock::now() + wait);
 }

@@ -1,5 +1,5 @@
-// Reconciles every object of a store: workers, retries, and what wakes them. Level-based [R-RUN-1]:
-// a change only names the object to reconcile.
+// Reconciles the LogicalVolume objects of this node with worker threads, and schedules retries. The
+// controller is level-based: a notification only says which object to reconcile [R-RUN-1].
 #pragma once
 
 #include <optional>
@@ -8,30 +8,28 @@
 #include <thread>
 #include <vector>
 
+#include "lib/client/volume_service.hpp"
+#include "lib/client/volume_use_service.hpp"
 #include "reconciler/app/metrics.hpp"
 #include "reconciler/app/object_tracker.hpp"
-#include "reconciler/app/provisioning_times.hpp"
 #include "reconciler/app/reconciliation.hpp"
 #include "reconciler/app/work_queue.hpp"
 #include "reconciler/capacity/capacity_reporter.hpp"
-#include "reconciler/csi/use_table.hpp"
-#include "reconciler/csi/use_watcher.hpp"
-#include "reconciler/lvmd_client/volume_service.hpp"
-#include "reconciler/lvmd_client/volume_use_service.hpp"
-#include "reconciler/model/volume_store.hpp"
+#include "reconciler/csi_status/use_watcher.hpp"
 #include "reconciler/orphans/orphan_detector.hpp"
 #include "reconciler/snapshots/backup_location_controller.hpp"
 #include "reconciler/snapshots/transfer_watcher.hpp"
+#include "reconciler/stores/stores.hpp"
 
 namespace lvmd::reconciler {
 
-// Level-based [R-RUN-1]: a change only names the object to reconcile.
 class Controller {
  public:
-  // All references must outlive the controller. Without `uses`, no CSI status is written.
-  Controller(VolumeStore& store, VolumeService& service, Mode mode = Mode::kAct,
+  // All references must outlive the controller. `uses` reports which volumes are staged and
+  // published. If it is null, status.csiStatus is not written.
+  Controller(VolumeStore& store, client::VolumeService& service, Mode mode = Mode::kAct,
              OrphanOptions orphans = {}, OnlineServices online = {},
-             VolumeUseService* uses = nullptr)
+             client::VolumeUseService* uses = nullptr)
       : store_(store),
         service_(service),
         mode_(mode),
@@ -45,32 +43,32 @@ class Controller {
   // Starts the store and the workers. Call it once.
   [[nodiscard]] Status start();
 
-  // For probes and metrics; safe from every thread [R-SERVE-3, R-SERVE-4].
+  // These functions serve the probes and metrics, and are thread-safe [R-SERVE-3, R-SERVE-4].
   [[nodiscard]] bool is_store_ready() const { return store_.is_ready(); }
   [[nodiscard]] bool is_lvmd_connected() const { return capacity_ && capacity_->is_connected(); }
   [[nodiscard]] std::string metrics() const;
-  // Volumes without an object, and objects without their volume, as text for a person [R-LEDG-4].
+  // Lists the volumes without an object and the objects without a volume, as text [R-LEDG-4].
   [[nodiscard]] std::string orphans() const;
 
-  // Ends everything, including calls in progress, and waits for the end. Idempotent [R-CLI-22].
+  // Cancels all requests in progress and waits for the threads to exit. Idempotent [R-CLI-22].
   void stop();
 
  private:
   void changed(const Key& key);
   void wake_dependents(const Key& source);
-  void wake_used(const UseTable::Changes& changes);
+  void wake_for_csi_changes(const UseTable::Changes& changes);
   void work();
   void reconcile(const Key& key);
   void schedule(const Reconciliation& reconciliation);
   void forget(const Key& key);
-  [[nodiscard]] bool still_exists(const LogicalVolume& shown);
+  [[nodiscard]] bool still_exists(const LogicalVolume& cached);
 
   VolumeStore& store_;
-  VolumeService& service_;
+  client::VolumeService& service_;
   const Mode mode_;
   const OrphanOptions orphan_options_;
   const OnlineServices online_;
-  VolumeUseService* const use_service_;
+  client::VolumeUseService* const use_service_;
   UseTable uses_;
   WorkQueue queue_;
   std::stop_source stop_;
@@ -82,7 +80,7 @@ class Controller {
   std::optional<TransferWatcher> transfers_;
   std::optional<BackupLocationController> backup_locations_;
   std::optional<UseWatcher> use_watcher_;
-  // Last: joined first.
+  // Declared last, so that the threads are joined before the other members are destroyed.
   std::vector<std::jthread> workers_;
 };
 

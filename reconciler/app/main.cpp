@@ -3,27 +3,26 @@
 #include <csignal>
 #include <memory>
 
-#include "lvmd/base/heap.hpp"
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/result.hpp"
-#include "lvmd/http/endpoint.hpp"
-#include "lvmd/http/listening_socket.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/this_process.hpp"
+#include "lib/client/lvmd_client.hpp"
+#include "lib/http/endpoint.hpp"
+#include "lib/kube/kubeconfig.hpp"
 #include "reconciler/app/controller.hpp"
+#include "reconciler/app/metrics.hpp"
 #include "reconciler/app/options.hpp"
-#include "reconciler/app/pages.hpp"
-#include "reconciler/directory/directory_store.hpp"
-#include "reconciler/kube/kube_store.hpp"
-#include "reconciler/kube/kubeconfig.hpp"
-#include "reconciler/lvmd_client/lvmd_client.hpp"
+#include "reconciler/stores/directory/directory_store.hpp"
+#include "reconciler/stores/kube/kube_store.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
 struct Stores {
   std::unique_ptr<VolumeStore> volumes;
-  // Null without online snapshots.
+  // Null without --online-snapshots.
   std::unique_ptr<SnapshotCatalog> catalog{};
-  // Null also without objects for backup locations.
+  // Null without --online-snapshots, and for the directory store.
   std::unique_ptr<BackupLocationStore> backup_locations{};
 };
 
@@ -34,10 +33,10 @@ Result<Stores> open_kube_stores(const Options& options) {
   if (!options.kubeconfig.empty()) access = kube::read_kubeconfig(options.kubeconfig);
   RETURN_IF_ERROR(access);
   access->node_name = options.node_name;
-  ASSIGN_OR_RETURN(auto volumes, kube::open_kube_store(*access));
+  ASSIGN_OR_RETURN(auto volumes, kube_store::open_kube_store(*access));
   if (!options.online_snapshots) return Stores{.volumes = std::move(volumes)};
-  ASSIGN_OR_RETURN(auto catalog, kube::open_snapshot_catalog(*access));
-  ASSIGN_OR_RETURN(auto backup_locations, kube::open_backup_location_store(*access));
+  ASSIGN_OR_RETURN(auto catalog, kube_store::open_snapshot_catalog(*access));
+  ASSIGN_OR_RETURN(auto backup_locations, kube_store::open_backup_location_store(*access));
   return Stores{.volumes = std::move(volumes),
                 .catalog = std::move(catalog),
                 .backup_locations = std::move(backup_locations)};
@@ -46,7 +45,7 @@ Result<Stores> open_kube_stores(const Options& options) {
 Result<Stores> open_stores(const Options& options) {
   if (options.store == StoreKind::kKube) return open_kube_stores(options);
   ASSIGN_OR_RETURN(auto store,
-                   directory::DirectoryStore::open({.folder = options.manifests,
+                   directory::DirectoryStore::open({.directory = options.manifests,
                                                     .state_directory = options.state_directory,
                                                     .delete_after = options.delete_after,
                                                     .node_name = options.node_name}));
@@ -54,7 +53,7 @@ Result<Stores> open_stores(const Options& options) {
                 .catalog = options.online_snapshots ? directory::make_snapshot_catalog() : nullptr};
 }
 
-// Before any thread starts: threads inherit the mask, so the signals wait for sigwait below.
+// Call it before any thread starts. Threads inherit the mask, so only sigwait receives the signals.
 sigset_t block_signals() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -79,9 +78,9 @@ Result<std::unique_ptr<http::Endpoint>> open_endpoint(const Options& options,
 
 Status run(const Options& options, const sigset_t& signals) {
   ASSIGN_OR_RETURN(const auto stores, open_stores(options));
-  const auto service = make_lvmd_client(options.lvmd_socket);
-  const auto transfers = make_transfer_client(options.lvmd_socket);
-  const auto uses = make_volume_use_client(options.lvmd_socket);
+  const auto service = client::make_lvmd_client(options.lvmd_socket);
+  const auto transfers = client::make_transfer_client(options.lvmd_socket);
+  const auto uses = client::make_volume_use_client(options.lvmd_socket);
   Controller runner{*stores.volumes,
                     *service,
                     options.dry_run ? Mode::kDryRun : Mode::kAct,

@@ -1,4 +1,4 @@
-// The reconciler's metrics for Prometheus [R-SERVE-4].
+// The reconciler's HTTP endpoints and Prometheus metrics. Rules: docs/reconciler.md, R-SERVE-*.
 #pragma once
 
 #include <prometheus/counter.h>
@@ -7,27 +7,62 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 
+#include "lib/api/logical_volume.hpp"
+#include "lib/http/endpoint.hpp"
 #include "reconciler/orphans/orphan_detector.hpp"
 #include "reconciler/volumes/failure.hpp"
 
 namespace lvmd::reconciler {
 
-// Safe from every thread. No label contains an object's name, so the number of series is bounded.
+// The callbacks that provide the HTTP responses. They run on the thread of the HTTP server.
+struct PageSources {
+  std::function<bool()> is_store_ready;
+  std::function<bool()> is_lvmd_connected;
+  // Returns the metrics in the Prometheus text format.
+  std::function<std::string()> metrics;
+  // Lists the orphaned and missing volumes as text.
+  std::function<std::string()> orphans;
+};
+
+// Returns the handlers for /healthz, /readyz, /metrics and /orphans (with its alias /ledger).
+[[nodiscard]] http::Pages make_pages(PageSources sources);
+
+// Measures how long each object waits for its volume. Thread-safe.
+class ProvisioningTimes {
+ public:
+  using Time = std::chrono::steady_clock::time_point;
+
+  // Starts the object's timer if the object needs a volume and the timer is not running yet.
+  void start_timer(const LogicalVolume& object, Time now);
+
+  // If the object has a volume and a running timer, ends the timer and returns the elapsed time.
+  [[nodiscard]] std::optional<std::chrono::nanoseconds> stop_timer(const LogicalVolume& object,
+                                                                   Time now);
+
+  void forget(const Key& key);
+
+ private:
+  std::mutex mutex_;
+  std::map<Key, Time> waiting_;
+};
+
+// Thread-safe. No label contains an object's name, so the number of series is bounded.
 class Metrics {
  public:
   Metrics();
 
   void reconciled(bool succeeded, std::chrono::nanoseconds took);
 
-  // The object got its volume this long after it was first seen without one.
   void volume_provisioned(std::chrono::nanoseconds took);
 
-  // Prometheus' text format. Without `csi_states`, the number of objects by csiStatus is absent,
-  // and without `orphans`, the metrics about orphans.
+  // Returns the metrics in the Prometheus text format. If `csi_states` or `orphans` is empty, the
+  // corresponding metrics are omitted.
   [[nodiscard]] std::string text(
       const std::map<Phase, std::size_t>& phases,
       const std::optional<std::map<std::string, std::size_t>>& csi_states,

@@ -1,12 +1,12 @@
 #include "reconciler/app/object_tracker.hpp"
 
-#include "csi/lifecycle/state.hpp"
+#include "lib/api/csi_lifecycle.hpp"
 #include "reconciler/snapshots/online_snapshot.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
-// The volume can't be created, or restored, before its source is there.
+// Returns true if the creation or restore of the volume still depends on its source.
 bool needs_source(const LogicalVolume& volume) {
   const auto& snapshot = volume.status.snapshot;
   const bool awaits_backup = snapshot && snapshot->operation == Operation::kRestore &&
@@ -23,25 +23,23 @@ std::optional<Key> awaited_source(const ObjectProgress& progress) {
 
 }  // namespace
 
-ObjectProgress ObjectTracker::of(const LogicalVolume& shown) const {
+ObjectProgress ObjectTracker::of(const LogicalVolume& cached) const {
   const std::lock_guard lock{mutex_};
-  const auto known = progress_.find(shown.key);
-  if (known == progress_.end()) return {.seen = shown};
-  // A watch reports the reconciler's own writes with a delay. A reconciliation of an older version
-  // would repeat them in vain.
-  if (known->second.superseded.contains(shown.resource_version)) return known->second;
-  // Nobody has written since, so the object is as the reconciler wrote it: a CRD without the newer
-  // fields drops them.
-  if (!shown.resource_version.empty() &&
-      shown.resource_version == known->second.seen.resource_version)
+  const auto known = progress_.find(cached.key);
+  if (known == progress_.end()) return {.seen = cached};
+  // The watch lags behind the reconciler's writes, and a stale version would repeat them.
+  if (known->second.superseded.contains(cached.resource_version)) return known->second;
+  // The object is unchanged. Prefer the saved copy, because an older CRD drops the newer fields.
+  if (!cached.resource_version.empty() &&
+      cached.resource_version == known->second.seen.resource_version)
     return known->second;
-  if (same_request(shown, known->second.seen))
-    return {.seen = shown,
+  if (same_request(cached, known->second.seen))
+    return {.seen = cached,
             .failures = known->second.failures,
-            .renewed = known->second.renewed,
+            .request_changed = known->second.request_changed,
             .written_at = known->second.written_at,
             .retry_at = known->second.retry_at};
-  return {.seen = shown, .renewed = true, .written_at = known->second.written_at};
+  return {.seen = cached, .request_changed = true, .written_at = known->second.written_at};
 }
 
 std::vector<Key> ObjectTracker::waiting_for(const Key& source) const {
@@ -72,7 +70,7 @@ std::map<std::string, std::size_t> ObjectTracker::csi_states() const {
   return counts;
 }
 
-void ObjectTracker::note(const ObjectProgress& progress) {
+void ObjectTracker::save(const ObjectProgress& progress) {
   const std::lock_guard lock{mutex_};
   const Key& key = progress.seen.key;
   erase(key);
@@ -91,17 +89,17 @@ void ObjectTracker::erase(const Key& key) {
   progress_.erase(known);
 }
 
-void ObjectTracker::note_gone(const LogicalVolume& object) {
+void ObjectTracker::record_deleted(const LogicalVolume& object) {
   const std::lock_guard lock{mutex_};
   erase(object.key);
   // An object without a UID cannot be distinguished from the next object of that name.
   if (!object.uid.empty()) gone_[object.key] = object.uid;
 }
 
-bool ObjectTracker::is_gone(const LogicalVolume& shown) const {
+bool ObjectTracker::is_gone(const LogicalVolume& cached) const {
   const std::lock_guard lock{mutex_};
-  const auto gone = gone_.find(shown.key);
-  return gone != gone_.end() && gone->second == shown.uid;
+  const auto gone = gone_.find(cached.key);
+  return gone != gone_.end() && gone->second == cached.uid;
 }
 
 void ObjectTracker::forget(const Key& key) {

@@ -1,4 +1,4 @@
-// The controller's data about each object between two reconciliations.
+// Keeps the controller's state for each LogicalVolume object between reconciliations.
 #pragma once
 
 #include <chrono>
@@ -10,37 +10,36 @@
 #include <string>
 #include <vector>
 
-#include "reconciler/model/logical_volume.hpp"
+#include "lib/api/logical_volume.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/object_progress.hpp"
 
 namespace lvmd::reconciler {
 
-// Safe from every thread.
+// Thread-safe. `cached` is always the object as the store's cache returns it, which may be stale.
 class ObjectTracker {
  public:
-  // What is known of the object that the store shows as `shown`: where to continue, and how often
-  // its current request has failed [R-FAIL-5]. A store may show a version from before the
-  // reconciler's last write.
-  [[nodiscard]] ObjectProgress of(const LogicalVolume& shown) const;
+  // Returns the state from which the next reconciliation starts. The failure count restarts when
+  // the object has changed outside its status [R-FAIL-5].
+  [[nodiscard]] ObjectProgress of(const LogicalVolume& cached) const;
 
-  // The objects whose creation or restore failed, and that have `source` as their source. They are
-  // retried when the source changes [R-SRC-5].
+  // Returns the objects whose creation or restore from `source` has failed. The controller retries
+  // them when the source changes [R-SRC-5].
   [[nodiscard]] std::vector<Key> waiting_for(const Key& source) const;
 
-  // The number of objects in each phase, for all phases.
+  // These functions count the objects by phase and by status.csiStatus, including counts of 0.
   [[nodiscard]] std::map<Phase, std::size_t> phases() const;
-  // The number of objects in each state of status.csiStatus, for all states.
   [[nodiscard]] std::map<std::string, std::size_t> csi_states() const;
 
-  void note(const ObjectProgress& progress);
+  // Saves the state at the end of a reconciliation.
+  void save(const ObjectProgress& progress);
 
-  // The object was deleted. A store may still show it for a while: a reconciliation would create
-  // its volume again [R-RUN-6].
-  void note_gone(const LogicalVolume& object);
-  [[nodiscard]] bool is_gone(const LogicalVolume& shown) const;
+  // Remembers that the object was deleted. The store's cache may still return it for a while, and a
+  // reconciliation would then create its volume again [R-RUN-6].
+  void record_deleted(const LogicalVolume& object);
+  [[nodiscard]] bool is_gone(const LogicalVolume& cached) const;
 
-  // The store does not show the object any more.
+  // Call it when the store no longer returns the object.
   void forget(const Key& key);
 
  private:
@@ -48,9 +47,9 @@ class ObjectTracker {
 
   mutable std::mutex mutex_;
   std::map<Key, ObjectProgress> progress_;
-  // By source. Each change of any object asks for it, so it must not take a search.
+  // The index for waiting_for(), which runs on every change of any object and must be fast.
   std::map<Key, std::set<Key>> waiting_;
-  // UIDs of deleted objects that the store may still show.
+  // The UIDs of deleted objects that the store's cache may still return.
   std::map<Key, std::string> gone_;
 };
 

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/this_process.hpp"
-#include "reconciler/kube/kubeconfig.hpp"
+#include "lib/base/this_process.hpp"
+#include "lib/kube/kubeconfig.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -28,10 +28,9 @@ const std::map<std::string, log::Priority> kLogLevels{{"error", log::Priority::k
 const std::map<std::string, RestoreGate> kRestoreGates{{"phase", RestoreGate::kPhase},
                                                        {"volumeid", RestoreGate::kVolumeId}};
 
-// At least two comparisons find the volume without an object in this time.
+// This leaves time for at least two comparisons of volumes and objects.
 constexpr std::chrono::seconds kShortestGrace{10};
 
-// Options that are parsed from text.
 struct Text {
   std::string store = "directory";
   std::string log_level = "info";
@@ -47,7 +46,7 @@ struct StoreFlags {
 
 StoreFlags declare(CLI::App& app, Options& options, Text& text) {
   app.set_version_flag("--version", "lvmd-reconciler " LVMD_VERSION);
-  app.add_option("--store", text.store, "the store with the objects")
+  app.add_option("--store", text.store, "where to read LogicalVolume objects from")
       ->check(CLI::IsMember(kStores))
       ->type_name("NAME")
       ->capture_default_str();
@@ -65,9 +64,9 @@ StoreFlags declare(CLI::App& app, Options& options, Text& text) {
          "--remove-orphans-after", text.remove_orphans_after,
          "remove a volume that has had no object for this time, for example 24h; default: never")
       ->type_name("DURATION");
-  CLI::Option* const online = app.add_flag(
-      "--online-snapshots", options.online_snapshots,
-      "store snapshots in a repository if their class requests it, and restore from it");
+  CLI::Option* const online = app.add_flag("--online-snapshots", options.online_snapshots,
+                                           "back up snapshots to a repository if their snapshot "
+                                           "class requests it, and restore volumes from backups");
   app.add_option("--restore-gate", text.restore_gate,
                  "how clients learn that a restored volume may be used: by phase "
                  "(status.snapshot.phase is Succeeded) or volumeid (status.volumeID exists)")
@@ -88,9 +87,9 @@ StoreFlags declare(CLI::App& app, Options& options, Text& text) {
     group.push_back(app.add_option(flag, target, help)->type_name(type)->capture_default_str());
     return group.back();
   };
-  add(flags.directory, "--manifests", options.manifests, "DIR", "the folder with the manifests");
+  add(flags.directory, "--manifests", options.manifests, "DIR", "the manifest directory");
   add(flags.directory, "--state-dir", options.state_directory, "DIR",
-      "the directory for records and status")
+      "the directory for the reconciler's state and status files")
       ->envname("STATE_DIRECTORY");
   add(flags.directory, "--delete-after", text.delete_after, "DURATION",
       "how long a manifest must be missing before its volume is removed: a number with ms, s, m or "
@@ -112,7 +111,7 @@ StoreFlags declare(CLI::App& app, Options& options, Text& text) {
   return flags;
 }
 
-// A flag without effect is an error. A variable is not, because it may be set for other programs.
+// An unused flag is an error. An unused environment variable may be meant for another program.
 bool given(const CLI::Option* option, int argc, char** argv) {
   const std::string flag = "--" + option->get_lnames().front();
   return std::any_of(argv + 1, argv + argc, [&](const std::string_view argument) {

@@ -1,4 +1,4 @@
-// The command line. Flags and defaults: docs/reconciler.md, section 9.
+// The command line of lvmd-reconciler. Section 9 of docs/reconciler.md describes the flags.
 #pragma once
 
 #include <chrono>
@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/result.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/result.hpp"
 #include "reconciler/snapshots/online_snapshot.hpp"
 
 namespace lvmd::reconciler {
@@ -20,31 +20,32 @@ struct Options {
   std::string lvmd_socket = "/run/topolvm/lvmd.sock";
   std::string node_name;
   bool dry_run = false;
-  // Absent: volumes without an object are never removed.
+  // How long a volume without a LogicalVolume object is kept. If empty, it is never removed.
   std::optional<std::chrono::milliseconds> remove_orphans_after;
-  // Empty: no listener.
+  // The address for probes and metrics. If empty, the reconciler does not serve HTTP.
   std::string listen_address;
   log::Priority log_level = log::Priority::kInfo;
-  // Backups and restores of snapshots whose class is online [R-ONLINE-1].
+  // Enables backups of snapshots to a restic repository, and restores from it [R-ONLINE-1].
   bool online_snapshots = false;
+  // When a restored volume gets its status.volumeID.
   RestoreGate restore_gate = RestoreGate::kPhase;
-  // Directory store.
+  // For --store=directory.
   std::string manifests = "/etc/lvmd/manifests";
   std::string state_directory = "/var/lib/lvmd-reconciler";
   std::chrono::milliseconds delete_after{60'000};
-  // Kube store.
+  // For --store=kube.
   std::string kube_server;
-  // Replaces the three other options of the kube store; empty: none.
+  // If set, replaces the three other kube options.
   std::string kubeconfig;
   std::string kube_token_file = "/var/run/secrets/kubernetes.io/serviceaccount/token";
   std::string kube_ca_file = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt";
 };
 
-// The options, with defaults from the environment. Otherwise the exit status, after help, version
-// or the error was printed [R-CLI-20, R-CLI-21].
+// Parses the arguments, with defaults from the environment. After printing the help, the version or
+// an error, returns the exit status instead [R-CLI-20, R-CLI-21].
 [[nodiscard]] std::expected<Options, int> parse_options(int argc, char** argv);
 
-// "60s", "500ms", "1.5m", "2h" [R-CLI-6]. InvalidArgument naming the text.
+// Parses a duration such as "500ms", "60s", "1.5m" or "2h", or returns InvalidArgument [R-CLI-6].
 [[nodiscard]] Result<std::chrono::milliseconds> parse_duration(std::string_view text);
 
 }  // namespace lvmd::reconciler

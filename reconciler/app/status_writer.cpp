@@ -8,7 +8,7 @@
 namespace lvmd::reconciler {
 namespace {
 
-// lvmd reports no end for a Start that it refused.
+// lvmd reports no completion time for a transfer that it refused to start.
 void stamp_end(std::optional<SnapshotStatus>& snapshot, std::chrono::system_clock::time_point now) {
   if (snapshot && snapshot->phase == SnapshotPhase::kFailed && snapshot->completion_time.empty())
     snapshot->completion_time = to_timestamp(now);
@@ -18,7 +18,8 @@ void stamp_end(std::optional<SnapshotStatus>& snapshot, std::chrono::system_cloc
 
 std::optional<VolumeStatus> written_status(const Step& step, const LogicalVolume& object) {
   if (const auto* const write = get_kind<WriteStatus>(step)) return merge(object, write->status);
-  if (const auto* const write = get_kind<WriteReport>(step)) return merge(object, write->report);
+  if (const auto* const write = get_kind<WriteSnapshotStatus>(step))
+    return merge(object, write->report);
   return std::nullopt;
 }
 
@@ -36,7 +37,7 @@ bool StatusWriter::is_csi_outdated() const {
 Status StatusWriter::write(VolumeStatus status) {
   LogicalVolume& object = progress_.seen;
   const auto now = std::chrono::system_clock::now();
-  stamp(status.conditions, now);
+  set_transition_times(status.conditions, now);
   stamp_end(status.snapshot, now);
   const auto event = event_of(object, status);
   const CsiChange csi = csi_for(status);
@@ -48,9 +49,9 @@ Status StatusWriter::write(VolumeStatus status) {
   // Without this check the next plan would begin the same transfer again [R-KUBE-13].
   if (status.snapshot && !object.status.snapshot)
     return fail(Code::kFailedPrecondition,
-                "the definition of LogicalVolume has no status.snapshot: apply lvmd's own");
-  progress_.renewed = false;
-  volumes_.request_answered();
+                "the LogicalVolume CRD has no status.snapshot: apply the CRD that comes with lvmd");
+  progress_.request_changed = false;
+  volumes_.clear_request_changed();
   if (status.snapshot) snapshots_.status_written(*status.snapshot);
   // An older CRD drops the newer fields. They count as written: writing them again would not change
   // the object [R-KUBE-13].

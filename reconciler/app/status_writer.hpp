@@ -1,37 +1,36 @@
-// Writes the status of an object: the one place that merges what the controllers report with the
-// CSI status, which follows from it.
+// Writes the status of a LogicalVolume object. Merges the fields from the volume controller and the
+// snapshot controller, and derives the CSI status from them.
 #pragma once
 
 #include <optional>
 
-#include "reconciler/csi/csi_change.hpp"
-#include "reconciler/csi/use_table.hpp"
-#include "reconciler/model/volume_store.hpp"
+#include "reconciler/csi_status/csi_change.hpp"
+#include "reconciler/csi_status/use_watcher.hpp"
 #include "reconciler/snapshots/snapshot_controller.hpp"
 #include "reconciler/snapshots/step.hpp"
+#include "reconciler/stores/stores.hpp"
 #include "reconciler/volumes/volume_controller.hpp"
 
 namespace lvmd::reconciler {
 
-// The object's whole status after a step that writes it: WriteStatus or WriteReport. Absent for
-// other steps.
+// Returns the complete status that a WriteStatus or WriteSnapshotStatus step writes, otherwise
+// nullopt.
 [[nodiscard]] std::optional<VolumeStatus> written_status(const Step& step,
                                                          const LogicalVolume& object);
 
 class StatusWriter {
  public:
-  // All references must outlive the writer. Without `uses`, the CSI status stays as it is.
+  // All references must outlive the writer. `uses` says which volumes are staged and published. If
+  // it is null, status.csiStatus stays unchanged.
   StatusWriter(VolumeStore& store, ObjectProgress& progress, VolumeController& volumes,
                SnapshotController& snapshots, const UseTable* uses)
       : store_(store), progress_(progress), volumes_(volumes), snapshots_(snapshots), uses_(uses) {}
 
-  // Writes the status with its CSI part, records an event for what is worth one, and informs both
-  // controllers.
-  // FailedPrecondition when the definition of LogicalVolume drops status.snapshot [R-KUBE-13].
+  // Writes the status with its CSI fields, records the resulting events, and notifies both
+  // controllers. Fails with FailedPrecondition if the CRD lacks status.snapshot [R-KUBE-13].
   [[nodiscard]] Status write(VolumeStatus status);
 
-  // The CSI status differs from the present one: write() of the present status changes it
-  // [R-CSI-5].
+  // Returns true if writing the current status again would change its CSI fields [R-CSI-5].
   [[nodiscard]] bool is_csi_outdated() const;
 
  private:

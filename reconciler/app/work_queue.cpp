@@ -24,7 +24,7 @@ void WorkQueue::insert(const Key& key, Clock::time_point when) {
   changed_.notify_one();
 }
 
-std::optional<Key> WorkQueue::take() {
+std::optional<Key> WorkQueue::pop() {
   std::unique_lock lock{mutex_};
   while (!closed_) {
     if (order_.empty()) {

@@ -1,5 +1,4 @@
-// The objects that are due. Each is given to one worker at a time [R-RUN-2]. Safe from every
-// thread.
+// A thread-safe delaying queue of object keys. Only one worker at a time holds a key [R-RUN-2].
 #pragma once
 
 #include <chrono>
@@ -10,7 +9,7 @@
 #include <set>
 #include <utility>
 
-#include "reconciler/model/logical_volume.hpp"
+#include "lib/api/logical_volume.hpp"
 
 namespace lvmd::reconciler {
 
@@ -18,18 +17,17 @@ class WorkQueue {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // Makes the key due at `when`, or earlier if it was due earlier. A key that a worker has is
-  // handed out again after done(). Takes logarithmic time, as the other functions do.
+  // Schedules the key for `when`, unless it is already scheduled earlier. If a worker holds the
+  // key, pop() returns it again only after done(). All operations take logarithmic time.
   void add(const Key& key, Clock::time_point when);
 
-  // Blocks until a key is due that no worker has, and hands it out: the one that is due the
-  // longest. Absent after close().
-  [[nodiscard]] std::optional<Key> take();
+  // Blocks until a key is due, and returns the most overdue one. Returns nullopt after close().
+  [[nodiscard]] std::optional<Key> pop();
 
-  // The worker has finished with the key.
+  // Releases a key that pop() returned.
   void done(const Key& key);
 
-  // Ends every take(), now and later.
+  // Makes all current and future calls of pop() return nullopt.
   void close();
 
  private:
@@ -37,10 +35,10 @@ class WorkQueue {
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  // The keys that no worker has: the time of each, and all in the order of their times.
+  // The waiting keys, indexed by key and by due time.
   std::map<Key, Clock::time_point> due_;
   std::set<std::pair<Clock::time_point, Key>> order_;
-  // The keys that workers have. The time: when the key is due again after done().
+  // The keys that workers hold, each with its next due time if it was added again.
   std::map<Key, std::optional<Clock::time_point>> held_;
   bool closed_ = false;
 };

@@ -5,25 +5,25 @@
 #include <string>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "reconciler/model/backoff.hpp"
+#include "lib/api/backoff.hpp"
+#include "lib/base/log.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
-// The socket is on this host, so an attempt costs little.
-constexpr Pace kToLvmd{.longest = std::chrono::seconds{5}};
+// The socket is local, so frequent retries are cheap.
+constexpr BackoffPolicy kLvmdBackoff{.longest = std::chrono::seconds{5}};
 
 }  // namespace
 
-CapacityReporter::CapacityReporter(VolumeStore& store, VolumeService& service, Mode mode,
-                                   std::chrono::milliseconds quiet,
-                                   std::chrono::milliseconds look_again)
+CapacityReporter::CapacityReporter(VolumeStore& store, client::VolumeService& service, Mode mode,
+                                   std::chrono::milliseconds min_write_interval,
+                                   std::chrono::milliseconds recheck_interval)
     : store_(store),
       service_(service),
       mode_(mode),
-      quiet_(quiet),
-      look_again_(look_again),
+      min_write_interval_(min_write_interval),
+      recheck_interval_(recheck_interval),
       watcher_([this](const std::stop_token& stop) { watch(stop); }),
       publisher_([this](const std::stop_token& stop) { publish(stop); }) {}
 
@@ -34,7 +34,7 @@ void CapacityReporter::stop() {
   if (publisher_.joinable()) publisher_.join();
 }
 
-// lvmd sends the newest state to clients that read, so the reading never waits for the store.
+// This thread never waits for the store, so that it always receives lvmd's latest capacity.
 void CapacityReporter::watch(const std::stop_token& stop) {
   unsigned failures = 0;
   while (!stop.stop_requested()) {
@@ -46,27 +46,28 @@ void CapacityReporter::watch(const std::stop_token& stop) {
       changed_.notify_all();
     });
     connected_ = false;
-    // A stop of the service cancels this call and all later ones.
+    // Stopping the service cancels this call and all later ones.
     if (stop.stop_requested() || (!ended && ended.error().code == Code::kCancelled)) return;
     if (failures++ == 0)
-      log::warning(
-          fmt::format("lvmd does not report its capacity, the last one stays published: {}",
-                      ended ? std::string{"lvmd ended the watch"} : describe(ended.error())));
-    pause(stop, retry_after(failures, random_jitter(), kToLvmd));
+      log::warning(fmt::format(
+          "lvmd does not report its capacity, so the last known capacity remains published: {}",
+          ended ? std::string{"lvmd ended the watch"} : describe(ended.error())));
+    pause(stop, retry_after(failures, random_jitter(), kLvmdBackoff));
   }
 }
 
-bool CapacityReporter::await(std::unique_lock<std::mutex>& lock, const std::stop_token& stop) {
+bool CapacityReporter::wait_for_capacity(std::unique_lock<std::mutex>& lock,
+                                         const std::stop_token& stop) {
   const auto has_pending = [this] { return pending_.has_value(); };
   if (!published_) return changed_.wait(lock, stop, has_pending);
-  if (!changed_.wait_for(lock, stop, look_again_, has_pending)) pending_ = published_;
+  if (!changed_.wait_for(lock, stop, recheck_interval_, has_pending)) pending_ = published_;
   return true;
 }
 
 void CapacityReporter::publish(const std::stop_token& stop) {
   unsigned failures = 0;
   std::unique_lock lock{mutex_};
-  while (await(lock, stop) && !stop.stop_requested()) {
+  while (wait_for_capacity(lock, stop) && !stop.stop_requested()) {
     const Capacity capacity = *std::exchange(pending_, std::nullopt);
     published_ = capacity;
     lock.unlock();
@@ -76,7 +77,7 @@ void CapacityReporter::publish(const std::stop_token& stop) {
                                describe(published.error())));
     if (published && failures > 0) log::notice("the node's capacity is published again");
     failures = published ? 0 : failures + 1;
-    pause(stop, published ? quiet_ : retry_after(failures, random_jitter()));
+    pause(stop, published ? min_write_interval_ : retry_after(failures, random_jitter()));
     lock.lock();
     if (!published && !pending_) pending_ = capacity;
   }

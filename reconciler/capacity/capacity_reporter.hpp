@@ -1,4 +1,4 @@
-// Writes the capacity that lvmd's Watch reports to the store. Rules: R-CAP-*.
+// Watches the free capacity that lvmd reports, and publishes it for the scheduler. Rules: R-CAP-*.
 #pragma once
 
 #include <atomic>
@@ -9,48 +9,49 @@
 #include <stop_token>
 #include <thread>
 
-#include "reconciler/lvmd_client/volume_service.hpp"
-#include "reconciler/model/volume_store.hpp"
+#include "lib/client/volume_service.hpp"
+#include "reconciler/stores/stores.hpp"
 
 namespace lvmd::reconciler {
 
 class CapacityReporter {
  public:
-  // Changes within this time are one write [R-CAP-3].
-  static constexpr std::chrono::milliseconds kQuiet{1000};
-  // After this time, the written capacity may be gone from the store [R-CAP-5].
-  static constexpr std::chrono::milliseconds kLookAgain{10'000};
+  // The minimum time between two writes. Changes during this time are combined [R-CAP-3].
+  static constexpr std::chrono::milliseconds kMinWriteInterval{1000};
+  // The interval at which an unchanged capacity is published again, in case it was lost [R-CAP-5].
+  static constexpr std::chrono::milliseconds kRecheckInterval{10'000};
 
-  // Store and service must outlive the reporter. It works on threads of its own until stop(). A dry
+  // Starts threads that run until stop(). `store` and `service` must outlive the reporter. A dry
   // run publishes nothing.
-  CapacityReporter(VolumeStore& store, VolumeService& service, Mode mode = Mode::kAct,
-                   std::chrono::milliseconds quiet = kQuiet,
-                   std::chrono::milliseconds look_again = kLookAgain);
+  CapacityReporter(VolumeStore& store, client::VolumeService& service, Mode mode = Mode::kAct,
+                   std::chrono::milliseconds min_write_interval = kMinWriteInterval,
+                   std::chrono::milliseconds recheck_interval = kRecheckInterval);
   CapacityReporter(const CapacityReporter&) = delete;
   CapacityReporter& operator=(const CapacityReporter&) = delete;
   ~CapacityReporter() { stop(); }
 
-  // lvmd has reported its capacity, and the watch is open. Safe from every thread.
+  // Returns true while the watch is open and lvmd has reported its capacity. Thread-safe.
   [[nodiscard]] bool is_connected() const { return connected_; }
 
-  // Stop store and service first, so that no call delays this. Idempotent.
+  // Idempotent. Stop `store` and `service` first, or a pending request blocks this call.
   void stop();
 
  private:
   void watch(const std::stop_token& stop);
   void publish(const std::stop_token& stop);
-  // True when there is something to publish, and possibly on a stop. Needs the lock.
-  [[nodiscard]] bool await(std::unique_lock<std::mutex>& lock, const std::stop_token& stop);
+  // Waits for a capacity to publish and returns true. After a stop, the result can be either value.
+  [[nodiscard]] bool wait_for_capacity(std::unique_lock<std::mutex>& lock,
+                                       const std::stop_token& stop);
 
   VolumeStore& store_;
-  VolumeService& service_;
+  client::VolumeService& service_;
   const Mode mode_;
-  const std::chrono::milliseconds quiet_;
-  const std::chrono::milliseconds look_again_;
+  const std::chrono::milliseconds min_write_interval_;
+  const std::chrono::milliseconds recheck_interval_;
   std::atomic<bool> connected_ = false;
   std::mutex mutex_;
   std::condition_variable_any changed_;
-  // Received and not published yet.
+  // The capacity that was received and is not published yet.
   std::optional<Capacity> pending_;
   // The last published capacity. Only the publisher's thread uses it.
   std::optional<Capacity> published_;

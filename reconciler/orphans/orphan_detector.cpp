@@ -4,13 +4,98 @@
 
 #include <algorithm>
 #include <set>
+#include <string_view>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "reconciler/model/backoff.hpp"
-#include "reconciler/orphans/owner_marks.hpp"
+#include "lib/api/backoff.hpp"
+#include "lib/api/names.hpp"
+#include "lib/base/log.hpp"
 
 namespace lvmd::reconciler {
+namespace {
+
+constexpr int kMaxTagsPerCall = 20;
+
+bool still_has_volume(VolumeStore& store, const VolumeReference& reference) {
+  const auto object = store.reread(reference.key);
+  return object && object->uid == reference.uid && !object->removal_wanted;
+}
+
+Status tag_volume(VolumeStore& store, client::VolumeService& service, const ListedVolume& volume,
+                  const VolumeReference& reference, const std::string& owner) {
+  const client::VolumeName name{.name = volume.name, .device_class = volume.device_class};
+  RETURN_IF_ERROR(service.set_owner(name, owner));
+  // The object may have been abandoned, and its tag removed, just before the tag was set here.
+  if (still_has_volume(store, reference)) return {};
+  return service.set_owner(name, std::string{});
+}
+
+// Sets this store's owner tag on the volumes of objects that lack it. Tags a limited number per
+// call, because each tag is a write of LVM metadata [R-LEDG-7]. The next call retries failures.
+void tag_owned_volumes(VolumeStore& store, client::VolumeService& service,
+                       const Inventory& inventory, const std::vector<VolumeReference>& references,
+                       const std::stop_token& stop) {
+  const std::string owner = store.owner();
+  if (owner.empty() || !inventory.is_complete) return;
+  std::map<std::string_view, const VolumeReference*> holders;
+  for (const VolumeReference& reference : references)
+    if (reference.has_volume) holders.emplace(reference.uid, &reference);
+  int left = kMaxTagsPerCall;
+  for (const ListedVolume& volume : inventory.volumes) {
+    const auto holder = holders.find(volume.name);
+    if (holder == holders.end() || volume.owner == owner) continue;
+    if (stop.stop_requested() || left-- == 0) return;
+    if (const auto tagged = tag_volume(store, service, volume, *holder->second, owner); !tagged)
+      log::warning(fmt::format("cannot set the owner tag of {}, the volume of {}: {}", volume.path,
+                               to_string(holder->second->key), describe(tagged.error())));
+  }
+}
+
+// Only lvmd knows the device class for spec.vgName. The volume of such an object counts as missing
+// only if lvmd listed another volume of the same VG.
+bool was_listed(const VolumeReference& reference, const Inventory& inventory) {
+  if (!reference.device_class.empty() || reference.vg_name.empty())
+    return inventory.classes.contains(reference.device_class);
+  return std::ranges::any_of(inventory.volumes, [&](const ListedVolume& volume) {
+    return volume.path.starts_with("/dev/" + reference.vg_name + "/");
+  });
+}
+
+}  // namespace
+
+void OrphanTracker::update(const Inventory& inventory,
+                           const std::vector<VolumeReference>& references, Time now) {
+  has_objects_ = !references.empty();
+  std::set<std::string_view> referenced;
+  for (const VolumeReference& reference : references) referenced.insert(reference.uid);
+  std::set<std::string_view> present;
+  std::map<std::string, Orphan> orphans;
+  for (const ListedVolume& volume : inventory.volumes) {
+    present.insert(volume.name);
+    if (!is_uuid(volume.name) || referenced.contains(volume.name)) continue;
+    const auto known = orphans_.find(volume.path);
+    orphans.emplace(
+        volume.path,
+        Orphan{.volume = volume, .since = known == orphans_.end() ? now : known->second.since});
+  }
+  orphans_ = std::move(orphans);
+  missing_.clear();
+  for (const VolumeReference& reference : references)
+    if (reference.has_volume && !present.contains(reference.uid) &&
+        was_listed(reference, inventory))
+      missing_.push_back(reference);
+}
+
+std::vector<ListedVolume> OrphanTracker::removable(Time now, std::chrono::milliseconds grace,
+                                                   const std::string& owner) const {
+  std::vector<ListedVolume> volumes;
+  if (!has_objects_ || owner.empty()) return volumes;
+  for (const auto& [path, orphan] : orphans_)
+    if (orphan.volume.owner == owner && now - orphan.since >= grace)
+      volumes.push_back(orphan.volume);
+  return volumes;
+}
+
 namespace {
 
 std::chrono::seconds age(const OrphanTracker::Orphan& orphan) {
@@ -19,29 +104,29 @@ std::chrono::seconds age(const OrphanTracker::Orphan& orphan) {
 }
 
 std::string describe_owner(const ListedVolume& volume, const std::string& owner) {
-  if (volume.owner.empty()) return "it has no owner mark";
-  if (volume.owner == owner) return "its owner mark is this store's";
-  return fmt::format("its owner mark is another store's, {}", volume.owner);
+  if (volume.owner.empty()) return "it has no owner tag";
+  if (volume.owner == owner) return "it has the owner tag of this reconciler";
+  return fmt::format("it has the owner tag of another reconciler, {}", volume.owner);
 }
 
-// Each once, when it is first found.
-void log_news(const std::optional<OrphanTracker>& before, const OrphanTracker& now,
-              const std::string& owner) {
+// Logs only what the previous comparison did not find.
+void log_new_findings(const std::optional<OrphanTracker>& before, const OrphanTracker& now,
+                      const std::string& owner) {
   for (const auto& [path, orphan] : now.orphans())
     if (!before || !before->orphans().contains(path))
       log::warning(fmt::format("{} has no object; {}", path, describe_owner(orphan.volume, owner)));
   std::set<std::string> known;
   if (before)
-    for (const Claim& claim : before->missing()) known.insert(claim.uid);
-  for (const Claim& claim : now.missing())
-    if (!known.contains(claim.uid))
+    for (const VolumeReference& reference : before->missing()) known.insert(reference.uid);
+  for (const VolumeReference& reference : now.missing())
+    if (!known.contains(reference.uid))
       log::warning(
-          fmt::format("{}: its volume {} does not exist", to_string(claim.key), claim.uid));
+          fmt::format("{}: its volume {} does not exist", to_string(reference.key), reference.uid));
 }
 
 }  // namespace
 
-OrphanDetector::OrphanDetector(VolumeStore& store, VolumeService& service, Mode mode,
+OrphanDetector::OrphanDetector(VolumeStore& store, client::VolumeService& service, Mode mode,
                                OrphanOptions options)
     : store_(store),
       service_(service),
@@ -57,14 +142,14 @@ std::optional<OrphanDetector::Counts> OrphanDetector::counts() const {
 
 std::string OrphanDetector::report() const {
   const std::lock_guard lock{mutex_};
-  if (!orphans_) return "not known: the objects or the volumes cannot be read at the moment\n";
+  if (!orphans_) return "no report: the objects or the volumes cannot be read at the moment\n";
   std::string text;
   for (const auto& [path, orphan] : orphans_->orphans())
     text += fmt::format("volume {} of {} bytes, class {}, has had no object for {} s; {}\n", path,
                         orphan.volume.size.value, orphan.volume.device_class, age(orphan).count(),
                         describe_owner(orphan.volume, store_.owner()));
-  for (const Claim& claim : orphans_->missing())
-    text += fmt::format("object {} has no volume {}\n", to_string(claim.key), claim.uid);
+  for (const VolumeReference& reference : orphans_->missing())
+    text += fmt::format("object {} has no volume {}\n", to_string(reference.key), reference.uid);
   return text.empty() ? "every volume has its object, and every object its volume\n" : text;
 }
 
@@ -74,17 +159,17 @@ void OrphanDetector::stop() {
 }
 
 void OrphanDetector::work(const std::stop_token& stop) {
-  // The result of a comparison is at most this old when it is used.
-  const auto every =
+  // At least two comparisons must fit into `remove_after`.
+  const auto interval =
       options_.remove_after
-          ? std::clamp(*options_.remove_after / 2, std::chrono::milliseconds{10}, options_.every)
-          : options_.every;
-  // Until the first comparison succeeds, it is tried more often.
+          ? std::clamp(*options_.remove_after / 2, std::chrono::milliseconds{10}, options_.interval)
+          : options_.interval;
+  // A failed comparison is retried sooner.
   constexpr std::chrono::milliseconds kSoon{1000};
   while (!stop.stop_requested()) {
     std::optional<OrphanTracker> seen = compare(stop);
     if (seen && options_.remove_after && mode_ == Mode::kAct) remove_orphans(*seen, stop);
-    const auto wait = seen ? every : std::min(every, kSoon);
+    const auto wait = seen ? interval : std::min(interval, kSoon);
     {
       const std::lock_guard lock{mutex_};
       orphans_ = std::move(seen);
@@ -94,21 +179,21 @@ void OrphanDetector::work(const std::stop_token& stop) {
 }
 
 std::optional<OrphanTracker> OrphanDetector::compare(const std::stop_token& stop) {
-  // Before the calls, which are useless without the objects.
-  if (!store_.claims()) return std::nullopt;
+  // Avoids the calls to lvmd while the objects are not known.
+  if (!store_.volume_references()) return std::nullopt;
   const auto inventory = service_.inventory();
   if (!inventory) return std::nullopt;
-  const auto claims = store_.claims();
-  if (!claims) return std::nullopt;
+  const auto references = store_.volume_references();
+  if (!references) return std::nullopt;
   std::optional<OrphanTracker> before;
   {
     const std::lock_guard lock{mutex_};
     before = orphans_;
   }
   OrphanTracker now = before.value_or(OrphanTracker{});
-  now.update(*inventory, *claims, std::chrono::steady_clock::now());
-  log_news(before, now, store_.owner());
-  if (mode_ == Mode::kAct) mark_owned(store_, service_, *inventory, *claims, stop);
+  now.update(*inventory, *references, std::chrono::steady_clock::now());
+  log_new_findings(before, now, store_.owner());
+  if (mode_ == Mode::kAct) tag_owned_volumes(store_, service_, *inventory, *references, stop);
   return now;
 }
 
@@ -120,14 +205,17 @@ void OrphanDetector::remove_orphans(OrphanTracker& orphans, const std::stop_toke
   if (removable.empty()) return;
   const auto names = store_.all_volume_names();
   if (!names || names->empty()) {
-    log::warning(fmt::format("{} volumes without an object stay: {}", removable.size(),
-                             names ? "there are no objects" : describe(names.error())));
+    log::warning(fmt::format(
+        "not removing {} orphaned volumes: {}", removable.size(),
+        names ? "no LogicalVolume object exists at all, so the objects may have been lost"
+              : describe(names.error())));
     return;
   }
   for (const ListedVolume& volume : removable) {
     if (stop.stop_requested()) return;
     if (names->contains(volume.name)) {
-      log::warning(fmt::format("{} stays: it belongs to an object of another node", volume.path));
+      log::warning(
+          fmt::format("not removing {}: it belongs to an object of another node", volume.path));
       continue;
     }
     const Status removed =
@@ -135,8 +223,8 @@ void OrphanDetector::remove_orphans(OrphanTracker& orphans, const std::stop_toke
     if (removed)
       log::warning(fmt::format("removed {}, which had no object", volume.path));
     else if (removed.error().code != Code::kNotFound)
-      log::warning(
-          fmt::format("{} has no object and stays: {}", volume.path, describe(removed.error())));
+      log::warning(fmt::format("cannot remove the orphaned volume {}: {}", volume.path,
+                               describe(removed.error())));
   }
 }
 

@@ -4,8 +4,8 @@
 
 #include <string_view>
 
-#include "lvmd/base/reason.hpp"
-#include "reconciler/model/reason.hpp"
+#include "lib/api/reason.hpp"
+#include "lib/base/reason.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -14,19 +14,19 @@ std::string_view field_of_source(const LogicalVolume& desired) {
   return desired.spec.source.empty() ? "spec.restoreFrom.backup" : "spec.source";
 }
 
-// Another source of the same name than the one that was decided for has other data.
+// A source that was recreated under the same name has different data.
 std::optional<Error> check_identity(const LogicalVolume& desired, const Source& source) {
   const std::string& name = source_name(desired);
   if (!source.exists)
     return make_error(Code::kNotFound, "{} \"{}\": there is no such LogicalVolume in {}",
                       field_of_source(desired), name, to_string(desired.key.group))
-        .because(own_reason::kNoSourceObject);
+        .because(reconciler_reason::kNoSourceObject);
   if (!desired.restore_from.empty() && source.uid != desired.restore_from)
     return make_error(Code::kFailedPrecondition,
-                      "{} \"{}\" is another object than the one that this volume is restored from: "
-                      "its UID was {}",
+                      "{} \"{}\" was replaced after the restore of this volume began: the original "
+                      "object had the UID {}",
                       field_of_source(desired), name, desired.restore_from)
-        .because(own_reason::kSourceReplaced);
+        .because(reconciler_reason::kSourceReplaced);
   return std::nullopt;
 }
 
@@ -34,27 +34,27 @@ Error foreign_snapshot(std::string_view whose, const SnapshotStatus& snapshot) {
   return make_error(Code::kFailedPrecondition,
                     "{} was not written by lvmd-reconciler: its version is \"{}\", not \"{}\"; "
                     "only the operator that wrote it may change it",
-                    whose, snapshot.version, kStoredVersion)
-      .because(own_reason::kForeignSnapshot);
+                    whose, snapshot.version, kBackupFormatVersion)
+      .because(reconciler_reason::kForeignSnapshot);
 }
 
 Error online_snapshots_off(std::string_view what) {
   return make_error(Code::kFailedPrecondition, "{}: run lvmd-reconciler with --online-snapshots",
                     what)
-      .because(own_reason::kOnlineSnapshotsOff);
+      .because(reconciler_reason::kOnlineSnapshotsOff);
 }
 
-// Succeeded, without the repository or the snapshot.
+// The phase is Succeeded, but a field that identifies the backup is empty.
 Error incomplete_backup(std::string_view whose, const SnapshotStatus& snapshot) {
   return make_error(Code::kFailedPrecondition,
                     "{} says Succeeded, but its repository is \"{}\", its snapshotID \"{}\" and "
                     "its backupID \"{}\": all three must be set to find the backup",
                     whose, snapshot.repository, snapshot.snapshot_id, snapshot.backup_id)
-      .because(own_reason::kForeignSnapshot);
+      .because(reconciler_reason::kForeignSnapshot);
 }
 
 bool has_deletion_begun(const Source& source) {
-  return source.snapshot && is_ours(*source.snapshot) &&
+  return source.snapshot && is_written_by_lvmd(*source.snapshot) &&
          source.snapshot->operation == Operation::kDelete;
 }
 
@@ -67,9 +67,10 @@ bool needs_backup(const LogicalVolume& copy, const std::string& backup_id) {
     return transfer->operation == Operation::kRestore &&
            transfer->phase != SnapshotPhase::kSucceeded;
   if (has_volume(copy)) return false;
-  // Without a decision, its node may have read the source and be about to write one.
+  // The object's node may have read the source already and be about to choose a restore.
   const Condition* const ready = find_condition(copy.status.conditions, kReadyType);
-  return is_decided || ready == nullptr || ready->reason != camel_case(own_reason::kSourceDeleted);
+  return is_decided || ready == nullptr ||
+         ready->reason != camel_case(reconciler_reason::kSourceDeleted);
 }
 
 }  // namespace
@@ -80,37 +81,37 @@ bool is_online(const std::optional<SnapshotClass>& snapshot_class) {
 
 bool should_restore(const Source& source, const std::optional<SnapshotClass>& snapshot_class) {
   if (!source.snapshot) return is_online(snapshot_class);
-  return is_stored_backup(*source.snapshot) || has_deletion_begun(source);
+  return is_restorable_backup(*source.snapshot) || has_deletion_begun(source);
 }
 
 std::optional<Error> check_restore_source(const LogicalVolume& desired, const Source& source,
-                                          Bytes wanted) {
+                                          Quantity wanted) {
   if (auto wrong = check_identity(desired, source)) return wrong;
   const std::string& name = source_name(desired);
   if (desired.restore_from.empty() && has_deletion_begun(source))
     return make_error(Code::kNotFound,
                       "the backup of {} \"{}\" is being deleted: use another source",
                       field_of_source(desired), name)
-        .because(own_reason::kSourceDeleted);
+        .because(reconciler_reason::kSourceDeleted);
   if (!source.size)
     return make_error(Code::kUnavailable, "{} \"{}\" has no volume yet", field_of_source(desired),
                       name)
-        .because(own_reason::kSourceNotReady);
+        .because(reconciler_reason::kSourceNotReady);
   if (wanted < *source.size)
     return make_error(Code::kOutOfRange,
                       "spec.size \"{}\" is less than the {} of {} \"{}\": a restored volume must "
-                      "be at least as large as the stored volume",
+                      "be at least as large as the backed-up volume",
                       desired.spec.size, format_quantity(*source.size), field_of_source(desired),
                       name)
-        .because(own_reason::kSmallerThanSource);
+        .because(reconciler_reason::kSmallerThanSource);
   return std::nullopt;
 }
 
-std::optional<Error> check_stored(const LogicalVolume& desired, const Source& source) {
+std::optional<Error> check_backup_complete(const LogicalVolume& desired, const Source& source) {
   if (auto wrong = check_identity(desired, source)) return wrong;
   if (auto unusable = check_source_snapshot(desired, source)) return unusable;
   const auto& snapshot = source.snapshot;
-  if (snapshot && is_stored_backup(*snapshot)) return std::nullopt;
+  if (snapshot && is_restorable_backup(*snapshot)) return std::nullopt;
   // The restore was decided before the deletion began, so the deletion waits for it.
   if (has_deletion_begun(source) && snapshot->phase == SnapshotPhase::kPending &&
       !snapshot->repository.empty() && !snapshot->snapshot_id.empty())
@@ -122,7 +123,7 @@ std::optional<Error> check_stored(const LogicalVolume& desired, const Source& so
     state = fmt::format("not complete, its phase is {}", to_string(snapshot->phase));
   return make_error(Code::kUnavailable, "the backup of {} \"{}\" is {}", field_of_source(desired),
                     source_name(desired), state)
-      .because(own_reason::kSourceNotStored);
+      .because(reconciler_reason::kSourceNotStored);
 }
 
 std::optional<Error> check_source_snapshot(const LogicalVolume& desired, const Source& source) {
@@ -130,10 +131,10 @@ std::optional<Error> check_source_snapshot(const LogicalVolume& desired, const S
   if (!snapshot) return std::nullopt;
   const std::string whose =
       fmt::format("status.snapshot of {} \"{}\"", field_of_source(desired), source_name(desired));
-  if (!is_ours(*snapshot)) return foreign_snapshot(whose, *snapshot);
+  if (!is_written_by_lvmd(*snapshot)) return foreign_snapshot(whose, *snapshot);
   const bool is_said_to_be_stored =
       snapshot->operation == Operation::kBackup && snapshot->phase == SnapshotPhase::kSucceeded;
-  if (is_said_to_be_stored && !is_stored_backup(*snapshot))
+  if (is_said_to_be_stored && !is_restorable_backup(*snapshot))
     return incomplete_backup(whose, *snapshot);
   return std::nullopt;
 }
@@ -142,7 +143,7 @@ std::optional<Error> check_restore(const LogicalVolume& desired, const OnlineRul
   const auto& snapshot = desired.status.snapshot;
   if (snapshot && snapshot->operation == Operation::kRestore) {
     if (snapshot->phase == SnapshotPhase::kSucceeded) return std::nullopt;
-    if (!is_ours(*snapshot)) return foreign_snapshot("status.snapshot", *snapshot);
+    if (!is_written_by_lvmd(*snapshot)) return foreign_snapshot("status.snapshot", *snapshot);
     if (online.enabled) return std::nullopt;
     return online_snapshots_off(
         fmt::format("the restore of this volume has not succeeded, its phase is {}",
@@ -153,7 +154,7 @@ std::optional<Error> check_restore(const LogicalVolume& desired, const OnlineRul
     return online_snapshots_off(
         fmt::format("this volume must be restored from backup {}", desired.restore_from));
   if (desired.spec.restore_from && !has_volume(desired))
-    return online_snapshots_off("spec.restoreFrom");
+    return online_snapshots_off("spec.restoreFrom is set");
   return std::nullopt;
 }
 
@@ -164,12 +165,12 @@ std::optional<Error> check_removal(const LogicalVolume& desired, const OnlineRul
   const bool is_over = has_succeeded || snapshot->phase == SnapshotPhase::kFailed;
   if (snapshot->operation == Operation::kRestore) {
     // A transfer that can be running has to be cancelled first.
-    if (is_over || !is_ours(*snapshot) || snapshot->repository.empty() || online.enabled)
+    if (is_over || !is_written_by_lvmd(*snapshot) || snapshot->repository.empty() || online.enabled)
       return std::nullopt;
     return online_snapshots_off("the restore of this volume may be running");
   }
   if (snapshot->operation == Operation::kDelete && has_succeeded) return std::nullopt;
-  if (!is_ours(*snapshot)) {
+  if (!is_written_by_lvmd(*snapshot)) {
     if (snapshot->phase == SnapshotPhase::kFailed && snapshot->repository.empty() &&
         snapshot->snapshot_id.empty())
       return std::nullopt;
@@ -179,19 +180,19 @@ std::optional<Error> check_removal(const LogicalVolume& desired, const OnlineRul
     return incomplete_backup("status.snapshot", *snapshot);
   if (!snapshot->repository.empty() && snapshot->backup_id != desired.uid)
     return make_error(Code::kFailedPrecondition,
-                      "status.snapshot.backupID \"{}\" is not this object's \"{}\", so that backup "
-                      "is not deleted: correct the field, or set the annotation {}",
+                      "status.snapshot.backupID \"{}\" is not this object's UID \"{}\", so that "
+                      "backup is not deleted: correct the field, or set the annotation {}",
                       snapshot->backup_id, desired.uid, kAbandonAnnotation)
-        .because(own_reason::kForeignSnapshot);
+        .because(reconciler_reason::kForeignSnapshot);
   if (online.enabled || snapshot->repository.empty()) return std::nullopt;
   return online_snapshots_off(
       fmt::format("repository {} may contain a backup of this object, which must be deleted first",
                   snapshot->repository));
 }
 
-std::optional<Error> check_copies(const LogicalVolume& desired,
-                                  const std::vector<LogicalVolume>& copies) {
-  for (const LogicalVolume& copy : copies)
+std::optional<Error> check_dependents(const LogicalVolume& desired,
+                                      const std::vector<LogicalVolume>& dependents) {
+  for (const LogicalVolume& copy : dependents)
     if (needs_backup(copy, desired.uid))
       return make_error(
                  Code::kUnavailable,
@@ -201,16 +202,16 @@ std::optional<Error> check_copies(const LogicalVolume& desired,
   return std::nullopt;
 }
 
-std::optional<Error> check_stored_backup(const LogicalVolume& desired) {
+std::optional<Error> check_backup_valid(const LogicalVolume& desired) {
   const SnapshotStatus& snapshot = *desired.status.snapshot;
-  if (!is_ours(snapshot)) return foreign_snapshot("status.snapshot", snapshot);
-  if (!is_stored_backup(snapshot)) return incomplete_backup("status.snapshot", snapshot);
+  if (!is_written_by_lvmd(snapshot)) return foreign_snapshot("status.snapshot", snapshot);
+  if (!is_restorable_backup(snapshot)) return incomplete_backup("status.snapshot", snapshot);
   if (snapshot.backup_id != desired.uid)
-    return make_error(
-               Code::kFailedPrecondition,
-               "status.snapshot.backupID \"{}\" is not this object's \"{}\": its volume stays",
-               snapshot.backup_id, desired.uid)
-        .because(own_reason::kForeignSnapshot);
+    return make_error(Code::kFailedPrecondition,
+                      "status.snapshot.backupID \"{}\" is not this object's UID \"{}\", so its "
+                      "volume is not removed",
+                      snapshot.backup_id, desired.uid)
+        .because(reconciler_reason::kForeignSnapshot);
   return std::nullopt;
 }
 

@@ -1,5 +1,6 @@
-// Whether an object is stored in a repository, or restored from one. Rules: R-ONLINE-1 to
-// R-ONLINE-5, R-ONLINE-13 to R-ONLINE-16.
+// The rules for online snapshots, which lvmd backs up to a restic repository and restores from
+// there. Each check returns nullopt if it passes. Rules: R-ONLINE-1 to R-ONLINE-5, R-ONLINE-13 to
+// R-ONLINE-16.
 #pragma once
 
 #include <cstdint>
@@ -7,68 +8,68 @@
 #include <string>
 #include <vector>
 
-#include "reconciler/model/logical_volume.hpp"
-#include "reconciler/model/snapshot_class.hpp"
-#include "reconciler/volumes/source.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "lib/api/snapshot_class.hpp"
+#include "reconciler/volumes/observed.hpp"
 
 namespace lvmd::reconciler {
 
-// When clients learn that a restored volume exists [R-ONLINE-4].
+// Determines when a restored volume gets its status.volumeID [R-ONLINE-4].
 enum class RestoreGate : std::uint8_t {
-  kPhase,     // volumeID at once; status.snapshot.phase says whether the volume may be used
-  kVolumeId,  // volumeID after the restore
+  kPhase,     // immediately; status.snapshot.phase says whether the volume may be used
+  kVolumeId,  // after the restore has succeeded
 };
 
+// The values of --online-snapshots and --restore-gate.
 struct OnlineRules {
   bool enabled = false;
   RestoreGate gate = RestoreGate::kPhase;
 };
 
-// The class has the mode "online": a snapshot of this class gets a backup [R-ONLINE-5]. Absent:
-// there is no class [R-ONLINE-1].
+// Returns true if the VolumeSnapshotClass exists and requests backups [R-ONLINE-1, R-ONLINE-5].
 [[nodiscard]] bool is_online(const std::optional<SnapshotClass>& snapshot_class);
 
-// The volume is restored from the backup of `source`, which has that class, and not created as a
-// snapshot of the source's volume. A source that is stored needs no class [R-ONLINE-2].
+// Returns true if a new volume is restored from the backup of `source`, and false if it becomes an
+// LVM snapshot. The class matters only if the source has no status.snapshot [R-ONLINE-2].
 [[nodiscard]] bool should_restore(const Source& source,
                                   const std::optional<SnapshotClass>& snapshot_class);
 
-// Why a volume of `wanted` bytes cannot be restored from `source` now. Unavailable: it can be
-// restored later [R-ONLINE-3].
+// Checks that a volume of size `wanted` can be created for a restore from `source`. Unavailable
+// means that the source has no volume yet [R-ONLINE-3].
 [[nodiscard]] std::optional<Error> check_restore_source(const LogicalVolume& desired,
-                                                        const Source& source, Bytes wanted);
+                                                        const Source& source, Quantity wanted);
 
-// The same for the backup itself, after the volume was created.
-[[nodiscard]] std::optional<Error> check_stored(const LogicalVolume& desired, const Source& source);
+// Checks that the backup of `source` is complete, so that the restore can start.
+[[nodiscard]] std::optional<Error> check_backup_complete(const LogicalVolume& desired,
+                                                         const Source& source);
 
-// Why the source's status.snapshot cannot be used: FailedPrecondition [R-ONLINE-13].
+// Fails with FailedPrecondition if the source's status.snapshot is unusable [R-ONLINE-13].
 [[nodiscard]] std::optional<Error> check_source_snapshot(const LogicalVolume& desired,
                                                          const Source& source);
 
-// Why the object cannot be changed, by its status.snapshot or its decision for a restore:
-// FailedPrecondition. It is partly restored, and this reconciler cannot finish the restore
-// [R-ONLINE-13, R-ONLINE-14].
+// Fails with FailedPrecondition if the object has an unfinished restore that this reconciler cannot
+// finish. The volume must then stay unchanged [R-ONLINE-13, R-ONLINE-14].
 [[nodiscard]] std::optional<Error> check_restore(const LogicalVolume& desired,
                                                  const OnlineRules& online);
 
-// Why the object cannot be removed, by the same rules: data may be stored that this reconciler
-// cannot delete.
+// Refuses the removal of an object if this reconciler cannot delete its backup or stop its restore.
 [[nodiscard]] std::optional<Error> check_removal(const LogicalVolume& desired,
                                                  const OnlineRules& online);
 
-// Why the backup of `desired` has to stay: Unavailable, naming the first of `copies` that is
-// restored from it, or may be [R-ONLINE-15].
-[[nodiscard]] std::optional<Error> check_copies(const LogicalVolume& desired,
-                                                const std::vector<LogicalVolume>& copies);
+// Fails with Unavailable if one of `dependents`, the objects that have `desired` as their source,
+// may still need its backup [R-ONLINE-15].
+[[nodiscard]] std::optional<Error> check_dependents(const LogicalVolume& desired,
+                                                    const std::vector<LogicalVolume>& dependents);
 
-// Why the local volume of a backup has to stay although status.snapshot is Succeeded [R-ONLINE-13].
-[[nodiscard]] std::optional<Error> check_stored_backup(const LogicalVolume& desired);
+// Checks that a successful backup is valid, so that the local volume can be removed [R-ONLINE-13].
+[[nodiscard]] std::optional<Error> check_backup_valid(const LogicalVolume& desired);
 
-// `base`, followed by the claim's namespace and name; `base` alone without a claim [R-ONLINE-9].
+// Returns `base`/NAMESPACE/NAME for the volume's PVC, or `base` if there is no PVC. `base` is the
+// URL or directory of the backup location [R-ONLINE-9].
 [[nodiscard]] std::string repository_for(const std::string& base, const PersistentVolume& volume);
 
-// `location` is `base` or below it. The credentials of a backup location are sent to no other
-// repository. An empty base allows every location.
+// Returns true if `location` is `base` or below it, or if `base` is empty. The reconciler sends the
+// credentials of a backup location only to such repositories.
 [[nodiscard]] bool is_within(const std::string& base, const std::string& location);
 
 }  // namespace lvmd::reconciler

@@ -1,23 +1,20 @@
 #include "reconciler/snapshots/plan.hpp"
 
 #include <cstdint>
-#include <string>
 #include <utility>
 #include <variant>
 
-#include "reconciler/model/condition.hpp"
-#include "reconciler/model/reason.hpp"
-#include "reconciler/snapshots/snapshot_report.hpp"
+#include "lib/api/condition.hpp"
+#include "lib/api/reason.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
-#include "reconciler/volumes/provisioned.hpp"
+#include "reconciler/volumes/object_progress.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
-// The status is written only when it differs [R-RUN-3].
-Step settle(const LogicalVolume& desired, SnapshotReport report) {
+Step write_if_changed(const LogicalVolume& desired, SnapshotUpdate report) {
   if (merge(desired, report) == desired.status) return Nothing{};
-  return WriteReport{std::move(report)};
+  return WriteSnapshotStatus{std::move(report)};
 }
 
 // The number of automatic retries of a transfer after transient failures [R-ONLINE-6].
@@ -30,15 +27,15 @@ bool same_but_progress(SnapshotStatus a, const SnapshotStatus& b) {
 }
 
 // The location must exist, and the repository must be within it.
-std::optional<Step> settle_location(const SnapshotStatus& now, const SnapshotObserved& observed) {
+std::optional<Step> require_location(const SnapshotStatus& now, const SnapshotObserved& observed) {
   if (!observed.location_base) return FindBackupLocation{now.storage};
   if (is_within(*observed.location_base, now.repository)) return std::nullopt;
-  return TransferUnmet{
+  return UnmetTransferPrecondition{
       make_error(Code::kFailedPrecondition,
-                 "status.snapshot.repository \"{}\" is not within the backup location's "
-                 "\"{}\": the credentials are sent to no other repository",
+                 "status.snapshot.repository \"{}\" is not within the backup "
+                 "location \"{}\": refusing to send the credentials to it",
                  now.repository, *observed.location_base)
-          .because(own_reason::kForeignRepository)};
+          .because(reconciler_reason::kForeignRepository)};
 }
 
 // Stores repository and location of the backup in the object before the backup starts [R-ONLINE-9].
@@ -47,23 +44,24 @@ Step name_repository_of_backup(const LogicalVolume& desired, const SnapshotObser
   const SnapshotStatus& now = *desired.status.snapshot;
   if (!observed.location_base) return FindBackupLocation{now.storage};
   if (!volume.source) return FindSource{};
-  // The claim belongs to the volume that the snapshot was taken of.
+  // The PVC is that of the snapshot's source volume.
   if (!observed.persistent_volume) return FindPersistentVolume{volume.source->spec_name};
   if (!observed.persistent_volume->found)
-    return TransferUnmet{
+    return UnmetTransferPrecondition{
         make_error(
             Code::kUnavailable,
-            "there is no PersistentVolume \"{}\", which names the claim of spec.source \"{}\"",
+            "there is no PersistentVolume \"{}\", so the PVC of spec.source \"{}\" is unknown",
             volume.source->spec_name, desired.spec.source)
-            .because(own_reason::kNoPersistentVolume)};
+            .because(reconciler_reason::kNoPersistentVolume)};
   SnapshotStatus named = now;
   named.repository = repository_for(*observed.location_base, *observed.persistent_volume->found);
-  return WriteReport{report_of(desired, std::move(named))};
+  return WriteSnapshotStatus{snapshot_update(desired, std::move(named))};
 }
 
 Step name_repository_of_restore(const LogicalVolume& desired, const VolumeObserved& volume) {
   if (!volume.source) return FindSource{};
-  if (auto unmet = check_stored(desired, *volume.source)) return TransferUnmet{std::move(*unmet)};
+  if (auto unmet = check_backup_complete(desired, *volume.source))
+    return UnmetTransferPrecondition{std::move(*unmet)};
   const SnapshotStatus& backup = *volume.source->snapshot;
   SnapshotStatus named = *desired.status.snapshot;
   named.repository = backup.repository;
@@ -72,16 +70,17 @@ Step name_repository_of_restore(const LogicalVolume& desired, const VolumeObserv
       requested && !requested->storage.is_empty())
     named.storage = requested->storage;
   named.snapshot_id = backup.snapshot_id;
-  return WriteReport{report_of(desired, std::move(named))};
+  return WriteSnapshotStatus{snapshot_update(desired, std::move(named))};
 }
 
-// isPersistentVolumeReady(): the PersistentVolume of the object's spec.name must exist.
-std::optional<Step> settle_volume(const LogicalVolume& desired, const SnapshotObserved& observed,
-                                  const VolumeObserved& volume) {
+// The PersistentVolume that spec.name names must exist before the restore starts.
+std::optional<Step> require_persistent_volume(const LogicalVolume& desired,
+                                              const SnapshotObserved& observed,
+                                              const VolumeObserved& volume) {
   if (observed.online.gate == RestoreGate::kVolumeId) return std::nullopt;
   if (!observed.persistent_volume) return FindPersistentVolume{desired.spec.name};
   if (observed.persistent_volume->found) return std::nullopt;
-  // If the claim was deleted meanwhile, the source's deletion would wait for ever [R-ONLINE-16].
+  // If the PVC was deleted meanwhile, the source's deletion would wait forever [R-ONLINE-16].
   if (!volume.source) return FindSource{};
   if (volume.source->removal_wanted) return std::nullopt;
   Error error =
@@ -91,7 +90,8 @@ std::optional<Step> settle_volume(const LogicalVolume& desired, const SnapshotOb
                 "spec.name is empty: it must name the PersistentVolume of the restored volume")
           : make_error(Code::kUnavailable, "there is no PersistentVolume \"{}\" yet",
                        desired.spec.name);
-  return TransferUnmet{std::move(error).because(own_reason::kNoPersistentVolume)};
+  return UnmetTransferPrecondition{
+      std::move(error).because(reconciler_reason::kNoPersistentVolume)};
 }
 
 Step start_step(Operation operation) {
@@ -106,23 +106,22 @@ Step start_step(Operation operation) {
   return Nothing{};
 }
 
-// What Start needs, then Start.
+// Plans the lookups that the Start RPC needs, and then the RPC.
 Step plan_start(const LogicalVolume& desired, const SnapshotObserved& observed,
                 const VolumeObserved& volume) {
   const SnapshotStatus& now = *desired.status.snapshot;
   if (now.operation == Operation::kRestore)
-    if (auto step = settle_volume(desired, observed, volume)) return std::move(*step);
+    if (auto step = require_persistent_volume(desired, observed, volume)) return std::move(*step);
   if (now.repository.empty())
     return now.operation == Operation::kRestore
                ? name_repository_of_restore(desired, volume)
                : name_repository_of_backup(desired, observed, volume);
   if (now.operation != Operation::kDelete)
-    if (auto step = settle_class(desired, volume)) return std::move(*step);
-  if (auto step = settle_location(now, observed)) return std::move(*step);
+    if (auto step = resolve_class(desired, volume)) return std::move(*step);
+  if (auto step = require_location(now, observed)) return std::move(*step);
   return start_step(now.operation);
 }
 
-// "Is Operation Running?"
 Step plan_running(const LogicalVolume& desired, const SnapshotObserved& observed,
                   const VolumeObserved& volume) {
   const SnapshotStatus& now = *desired.status.snapshot;
@@ -131,7 +130,7 @@ Step plan_running(const LogicalVolume& desired, const SnapshotObserved& observed
   SnapshotStatus reported = advance(now, *observed.transfer);
   if (reported == now || (same_but_progress(reported, now) && !observed.progress_due))
     return AwaitTransfer{now.operation};
-  return WriteReport{report_of(desired, std::move(reported))};
+  return WriteSnapshotStatus{snapshot_update(desired, std::move(reported))};
 }
 
 // A deletion is retried without limit, so that no stored data remains.
@@ -144,24 +143,24 @@ Step plan_retry(const LogicalVolume& desired, const SnapshotObserved& observed) 
   const SnapshotStatus& now = *desired.status.snapshot;
   const std::string request = retry_request(desired);
   if (!request.empty() && request != now.retry_requested_at)
-    return WriteReport{report_of(desired, pending_again(desired, true))};
+    return WriteSnapshotStatus{snapshot_update(desired, pending_retry(desired, true))};
   if (!may_be_tried_again(now)) return Nothing{};
   if (!observed.retry_due) return AwaitRetry{now.attempts};
-  return WriteReport{report_of(desired, pending_again(desired, false))};
+  return WriteSnapshotStatus{snapshot_update(desired, pending_retry(desired, false))};
 }
 
-// The local snapshot is not needed any more.
+// Removes the local snapshot after a successful backup.
 Step plan_cleaning(const LogicalVolume& desired, const SnapshotObserved& observed,
                    const VolumeObserved& volume) {
-  if (const auto wrong = check_stored_backup(desired))
-    return settle(desired, blocked_report(desired, *wrong));
+  if (const auto wrong = check_backup_valid(desired))
+    return write_if_changed(desired, blocked_update(desired, *wrong));
   const Condition* const reported = find_condition(desired.status.conditions, kSnapshotCleanedType);
   if (reported != nullptr && reported->status == kTrue) return Nothing{};
-  if (!observed.cleaned) {
-    if (auto step = settle_class(desired, volume)) return std::move(*step);
+  if (!observed.volume_removed) {
+    if (auto step = resolve_class(desired, volume)) return std::move(*step);
     return RemoveSnapshotVolume{};
   }
-  return WriteReport{cleaned_report()};
+  return WriteSnapshotStatus{volume_removed_update()};
 }
 
 Step plan_transfer(const LogicalVolume& desired, const SnapshotObserved& observed,
@@ -177,7 +176,7 @@ Step plan_transfer(const LogicalVolume& desired, const SnapshotObserved& observe
       return plan_running(desired, observed, volume);
     case SnapshotPhase::kPending:
       if (!observed.transfer) return plan_start(desired, observed, volume);
-      return WriteReport{report_of(desired, advance(now, *observed.transfer))};
+      return WriteSnapshotStatus{snapshot_update(desired, advance(now, *observed.transfer))};
   }
   return Nothing{};
 }
@@ -187,49 +186,51 @@ Step plan_existing(const LogicalVolume& desired, const SnapshotObserved& observe
                    const VolumeObserved& volume) {
   if (desired.status.snapshot) {
     const SnapshotStatus& snapshot = *desired.status.snapshot;
-    if (is_ours(snapshot)) return plan_transfer(desired, observed, volume);
+    if (is_written_by_lvmd(snapshot)) return plan_transfer(desired, observed, volume);
     if (snapshot.operation == Operation::kRestore) return Nothing{};  // The restore has succeeded.
-    return settle(desired, blocked_report(desired, *check_stored_backup(desired)));
+    return write_if_changed(desired, blocked_update(desired, *check_backup_valid(desired)));
   }
   // The volume may have been used since. The result of the restore is unknown.
   if (!desired.restore_from.empty())
-    return TransferUnmet{
-        make_error(Code::kFailedPrecondition,
-                   "status.snapshot was removed: whether volume {} is restored from backup {} is "
-                   "not known, and it is not changed; create another object",
-                   desired.uid, desired.restore_from)
-            .because(own_reason::kRestoreUnknown)};
-  if (!may_have_class(desired)) return Nothing{};
+    return UnmetTransferPrecondition{
+        make_error(
+            Code::kFailedPrecondition,
+            "status.snapshot was removed, so it is unknown whether volume {} was restored from "
+            "backup {}; the volume is left unchanged: create a new object to restore the backup",
+            desired.uid, desired.restore_from)
+            .because(reconciler_reason::kRestoreUnknown)};
+  if (!may_have_snapshot_class(desired)) return Nothing{};
   if (!observed.own_class) return FindSnapshotClass{};
   if (!is_online(observed.own_class->found)) return Nothing{};
-  return WriteReport{
-      report_of(desired, pending_backup(desired, observed.own_class->found->storage))};
+  return WriteSnapshotStatus{
+      snapshot_update(desired, pending_backup(desired, observed.own_class->found->storage))};
 }
 
-// The step while a restore needs the backup. Absent: none does [R-ONLINE-15].
-std::optional<Step> settle_copies(const LogicalVolume& desired, const SnapshotObserved& observed,
-                                  const VolumeObserved& volume) {
-  if (!observed.copies) return FindCopies{};
-  auto needed = check_copies(desired, *observed.copies);
+// Returns a step while a restore still needs the backup, and nullopt otherwise [R-ONLINE-15].
+std::optional<Step> wait_for_restores(const LogicalVolume& desired,
+                                      const SnapshotObserved& observed,
+                                      const VolumeObserved& volume) {
+  if (!observed.dependents) return FindDependents{};
+  auto needed = check_dependents(desired, *observed.dependents);
   if (!needed) return std::nullopt;
   const SnapshotStatus& now = *desired.status.snapshot;
   if (now.operation == Operation::kBackup && now.phase != SnapshotPhase::kSucceeded) {
     Step step = plan_transfer(desired, observed, volume);
     if (get_kind<Nothing>(step) == nullptr) return step;
   }
-  return TransferUnmet{std::move(*needed)};
+  return UnmetTransferPrecondition{std::move(*needed)};
 }
 
-// What has to be done before the volume of an object is removed. Absent: nothing [R-ONLINE-8].
+// Returns the step that must precede the removal of the volume, if any [R-ONLINE-8].
 std::optional<Step> plan_before_removal(const LogicalVolume& desired,
                                         const SnapshotObserved& observed,
                                         const VolumeObserved& volume) {
   const auto& snapshot = desired.status.snapshot;
-  if (!snapshot || !is_ours(*snapshot)) return std::nullopt;
+  if (!snapshot || !is_written_by_lvmd(*snapshot)) return std::nullopt;
   const bool is_about_to_delete =
       snapshot->operation == Operation::kDelete && snapshot->phase == SnapshotPhase::kPending;
   if (snapshot->operation == Operation::kBackup || is_about_to_delete)
-    if (auto step = settle_copies(desired, observed, volume)) return step;
+    if (auto step = wait_for_restores(desired, observed, volume)) return step;
   // Without a repository no transfer was started.
   if (snapshot->repository.empty()) return std::nullopt;
   if (snapshot->operation == Operation::kDelete) {
@@ -245,10 +246,10 @@ std::optional<Step> plan_before_removal(const LogicalVolume& desired,
     return CancelTransfer{snapshot->operation};
   }
   if (snapshot->operation == Operation::kRestore) return std::nullopt;
-  return WriteReport{report_of(desired, pending_deletion(desired))};
+  return WriteSnapshotStatus{snapshot_update(desired, pending_deletion(desired))};
 }
 
-// Is the volume restored, as far as is known? Otherwise the step that is needed to decide.
+// Returns whether the volume is restored from a backup, or the step that is needed to decide that.
 std::variant<bool, Step> decide_restore(const LogicalVolume& desired,
                                         const SnapshotObserved& observed,
                                         const VolumeObserved& volume) {
@@ -260,7 +261,7 @@ std::variant<bool, Step> decide_restore(const LogicalVolume& desired,
   if (!observed.source_class) return Step{FindSnapshotClass{.of_source = true}};
   if (is_online(observed.source_class->found))
     if (auto unusable = check_source_snapshot(desired, *volume.source))
-      return Step{Unmet{std::move(*unusable)}};
+      return Step{UnmetPrecondition{std::move(*unusable)}};
   return should_restore(*volume.source, observed.source_class->found);
 }
 
@@ -271,10 +272,10 @@ struct Creation {
   std::optional<Step> step{};
 };
 
-// The write that makes the restore of an empty volume Pending [R-ONLINE-3].
-SnapshotReport restore_report(const LogicalVolume& desired, RestoreGate gate, Bytes size,
-                              Bytes wanted) {
-  SnapshotReport report = report_of(desired, pending_restore(desired));
+// Returns the update that sets the restore of an empty volume to Pending [R-ONLINE-3].
+SnapshotUpdate restore_report(const LogicalVolume& desired, RestoreGate gate, Quantity size,
+                              Quantity wanted) {
+  SnapshotUpdate report = snapshot_update(desired, pending_restore(desired));
   if (gate == RestoreGate::kPhase) {
     report.volume = provisioned_status(desired, size, wanted);
   } else {
@@ -296,7 +297,7 @@ Creation plan_creation(const LogicalVolume& desired, const SnapshotObserved& obs
   if (has_source && (!is_decided || !volume.size)) {
     if (!volume.source) return {.mode = CreationMode::kUndecided, .step = FindSource{}};
     if (auto unmet = check_restore_source(desired, *volume.source, *wanted))
-      return {.mode = CreationMode::kUndecided, .step = Unmet{std::move(*unmet)}};
+      return {.mode = CreationMode::kUndecided, .step = UnmetPrecondition{std::move(*unmet)}};
   }
   Creation creation{.mode = CreationMode::kRestore, .restore_from = desired.restore_from};
   if (!is_decided)
@@ -304,11 +305,11 @@ Creation plan_creation(const LogicalVolume& desired, const SnapshotObserved& obs
         has_source ? volume.source->uid : desired.spec.restore_from->snapshot_id;
   if (volume.size)
     creation.step =
-        WriteReport{restore_report(desired, observed.online.gate, *volume.size, *wanted)};
+        WriteSnapshotStatus{restore_report(desired, observed.online.gate, *volume.size, *wanted)};
   return creation;
 }
 
-// The end of the restore is awaited before volumeID is written [R-ONLINE-4].
+// Returns true if volumeID stays empty until the restore has succeeded [R-ONLINE-4].
 bool is_withheld(const LogicalVolume& desired) {
   return !has_volume(desired) && desired.status.snapshot &&
          desired.status.snapshot->operation == Operation::kRestore;
@@ -323,11 +324,11 @@ Step plan_withheld(const LogicalVolume& desired, const SnapshotObserved& observe
   return plan_transfer(desired, observed, volume);
 }
 
-// The status shows the refusal that --online-snapshots removes [R-ONLINE-14].
+// Returns true if the status reports that --online-snapshots is not set [R-ONLINE-14].
 bool shows_online_snapshots_off(const LogicalVolume& desired) {
   const Condition* const ready = find_condition(desired.status.conditions, kReadyType);
   return ready != nullptr && ready->status == kFalse &&
-         ready->reason == camel_case(own_reason::kOnlineSnapshotsOff);
+         ready->reason == camel_case(reconciler_reason::kOnlineSnapshotsOff);
 }
 
 }  // namespace
@@ -344,10 +345,10 @@ SnapshotConstraint constrain_volume(const LogicalVolume& desired, const Snapshot
     return constraint;
   }
   constraint.is_refusal_outdated = shows_online_snapshots_off(desired);
-  constraint.blocks_growth =
+  constraint.blocks_expansion =
       desired.status.snapshot && desired.status.snapshot->phase == SnapshotPhase::kRunning;
-  constraint.withholds_volume = is_withheld(desired);
-  if (!has_volume(desired) && !constraint.withholds_volume) {
+  constraint.withholds_volume_id = is_withheld(desired);
+  if (!has_volume(desired) && !constraint.withholds_volume_id) {
     Creation creation = plan_creation(desired, observed, volume);
     constraint.creation = creation.mode;
     constraint.restore_from = std::move(creation.restore_from);

@@ -2,14 +2,14 @@
 
 #include <utility>
 
-#include "reconciler/model/backoff.hpp"
+#include "lib/api/backoff.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "reconciler/volumes/removal.hpp"
 
 namespace lvmd::reconciler {
 
 SnapshotController::SnapshotController(const OnlineServices& services, VolumeStore& store,
-                                       VolumeService& service, ObjectProgress& progress)
+                                       client::VolumeService& service, ObjectProgress& progress)
     : services_(services), store_(store), service_(service), progress_(progress) {
   reset();
 }
@@ -18,22 +18,22 @@ void SnapshotController::reset() {
   observed_ = {.online = {.enabled = services_.are_enabled(), .gate = services_.gate}};
 }
 
-void SnapshotController::tick() {
+void SnapshotController::update_progress_due() {
   observed_.progress_due = progress_.written_at + kProgressInterval <= ObjectProgress::Clock::now();
 }
 
 void SnapshotController::status_written(const SnapshotStatus& snapshot) {
   progress_.written_at = ObjectProgress::Clock::now();
   if (snapshot.phase != SnapshotPhase::kPending) return;
-  // What lvmd reported before is not about the attempt that begins now.
+  // Earlier reports from lvmd belong to the previous attempt.
   observed_.transfer.reset();
   observed_.transfer_unknown = observed_.retry_due = false;
   progress_.retry_at.reset();
   // A restore may have been decided between the list and this write [R-ONLINE-15].
-  observed_.copies.reset();
+  observed_.dependents.reset();
 }
 
-std::optional<std::chrono::milliseconds> SnapshotController::wait_of(const Step& step) {
+std::optional<std::chrono::milliseconds> SnapshotController::delay_before(const Step& step) {
   if (get_kind<AwaitTransfer>(step) != nullptr) return kProgressInterval;
   const auto* const retry = get_kind<AwaitRetry>(step);
   if (retry == nullptr) return std::nullopt;
@@ -69,13 +69,14 @@ Status SnapshotController::run(const FindBackupLocation& step, const VolumeContr
 }
 
 template <>
-Status SnapshotController::run(const FindCopies& /*step*/, const VolumeController& /*volume*/) {
-  ASSIGN_OR_RETURN(observed_.copies, store_.copies_of(object()));
+Status SnapshotController::run(const FindDependents& /*step*/, const VolumeController& /*volume*/) {
+  ASSIGN_OR_RETURN(observed_.dependents, store_.dependents_of(object()));
   return {};
 }
 
 template <>
-Status SnapshotController::run(const TransferUnmet& step, const VolumeController& /*volume*/) {
+Status SnapshotController::run(const UnmetTransferPrecondition& step,
+                               const VolumeController& /*volume*/) {
   return std::unexpected(step.error);
 }
 
@@ -105,8 +106,7 @@ Status SnapshotController::start(const VolumeController& volume, Operation opera
                   .repository = {.location = snapshot.repository, .settings = std::move(settings)},
                   .snapshot_id = needs_snapshot ? snapshot.snapshot_id : std::string{},
                   .backup_id = snapshot.backup_id});
-  // The same transfer with other arguments, because its location was changed meanwhile: it is still
-  // this object's.
+  // The object's transfer exists with other arguments, because its location has changed since.
   if (!transfer && transfer.error().code == Code::kAlreadyExists)
     transfer = services_.transfers->get({operation, object().uid});
   if (!transfer) {
@@ -114,33 +114,34 @@ Status SnapshotController::start(const VolumeController& volume, Operation opera
     if (!refused) return std::unexpected(std::move(transfer.error()));
     transfer = std::move(*refused);
   }
-  return keep(std::move(transfer));
+  return save_transfer(std::move(transfer));
 }
 
 template <>
 Status SnapshotController::run(const FollowTransfer& step, const VolumeController& /*volume*/) {
-  return keep_state(services_.transfers->get({step.operation, object().uid}));
+  return save_transfer_if_known(services_.transfers->get({step.operation, object().uid}));
 }
 
 template <>
 Status SnapshotController::run(const CancelTransfer& step, const VolumeController& /*volume*/) {
-  return keep_state(services_.transfers->cancel({step.operation, object().uid}));
+  return save_transfer_if_known(services_.transfers->cancel({step.operation, object().uid}));
 }
 
-Status SnapshotController::keep_state(Result<Transfer> transfer) {
-  if (transfer || transfer.error().code != Code::kNotFound) return keep(std::move(transfer));
+Status SnapshotController::save_transfer_if_known(Result<Transfer> transfer) {
+  if (transfer || transfer.error().code != Code::kNotFound)
+    return save_transfer(std::move(transfer));
   observed_.transfer_unknown = true;
   return {};
 }
 
-Status SnapshotController::keep(Result<Transfer> transfer) {
+Status SnapshotController::save_transfer(Result<Transfer> transfer) {
   RETURN_IF_ERROR(transfer);
   observed_.transfer = std::move(*transfer);
   observed_.transfer_unknown = false;
   return {};
 }
 
-// wait_of() has found that the time is over.
+// This step runs only after delay_before() has found that the backoff has expired.
 template <>
 Status SnapshotController::run(const AwaitRetry& /*step*/, const VolumeController& /*volume*/) {
   observed_.retry_due = true;
@@ -151,8 +152,8 @@ Status SnapshotController::run(const AwaitRetry& /*step*/, const VolumeControlle
 template <>
 Status SnapshotController::run(const RemoveSnapshotVolume& /*step*/,
                                const VolumeController& volume) {
-  RETURN_IF_ERROR(remove_everywhere(service_, volume.name(), object().key));
-  observed_.cleaned = true;
+  RETURN_IF_ERROR(remove_from_any_class(service_, volume.name(), object().key));
+  observed_.volume_removed = true;
   return {};
 }
 

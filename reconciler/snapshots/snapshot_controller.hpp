@@ -1,45 +1,58 @@
-// Executes the steps of an object's backup or restore.
+// Executes the steps of a transfer: a backup, a restore, or the deletion of a backup.
 #pragma once
 
 #include <chrono>
 #include <optional>
 #include <string>
 
-#include "reconciler/lvmd_client/volume_service.hpp"
-#include "reconciler/snapshots/observed.hpp"
-#include "reconciler/snapshots/online_services.hpp"
+#include "lib/client/transfer_service.hpp"
+#include "lib/client/volume_service.hpp"
+#include "reconciler/snapshots/online_snapshot.hpp"
+#include "reconciler/snapshots/plan.hpp"
 #include "reconciler/snapshots/step.hpp"
+#include "reconciler/stores/stores.hpp"
 #include "reconciler/volumes/volume_controller.hpp"
 
 namespace lvmd::reconciler {
 
-// The least time between two writes of progress, and between two reads of a running transfer
-// [R-ONLINE-7].
+// The services for backups and restores. `transfers` and `catalog` are both set, or both null if
+// the feature is disabled [R-ONLINE-1].
+struct OnlineServices {
+  client::TransferService* transfers = nullptr;
+  SnapshotCatalog* catalog = nullptr;
+  RestoreGate gate = RestoreGate::kPhase;
+  // Null if the store has no SnapshotBackupStorage objects to check [R-STORE-1].
+  BackupLocationStore* backup_locations = nullptr;
+
+  [[nodiscard]] bool are_enabled() const { return transfers != nullptr && catalog != nullptr; }
+};
+
+// The interval for polling a running transfer and writing its progress [R-ONLINE-7].
 inline constexpr std::chrono::seconds kProgressInterval{5};
 
-// For one object and one thread.
+// An instance handles one LogicalVolume object and is not thread-safe.
 class SnapshotController {
  public:
   // All references must outlive the controller. The object is `progress.seen`.
-  SnapshotController(const OnlineServices& services, VolumeStore& store, VolumeService& service,
-                     ObjectProgress& progress);
+  SnapshotController(const OnlineServices& services, VolumeStore& store,
+                     client::VolumeService& service, ObjectProgress& progress);
 
-  // Calls lvmd's TransferService, the store or the catalog, and keeps the result in observed().
-  // WriteReport does nothing here.
+  // Calls lvmd, the store or the catalog, and saves the result in observed(). Ignores
+  // WriteSnapshotStatus.
   [[nodiscard]] Status execute(const SnapshotStep& step, const VolumeController& volume);
 
   [[nodiscard]] const SnapshotObserved& observed() const { return observed_; }
 
-  // For a step that waits: how long. Absent: the step is to be executed now.
-  [[nodiscard]] std::optional<std::chrono::milliseconds> wait_of(const Step& step);
+  // Returns how long the step must wait, or nullopt if the caller should execute it now.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> delay_before(const Step& step);
 
-  // Forgets what was observed: the object has changed.
+  // Clears observed(). Call it when the object has changed.
   void reset();
 
-  // Notes whether progress may be written again. Call it before each plan.
-  void tick();
+  // Updates observed().progress_due from the clock. Call it before planning each step.
+  void update_progress_due();
 
-  // A status with this status.snapshot was written.
+  // Call it after status.snapshot was written.
   void status_written(const SnapshotStatus& snapshot);
 
  private:
@@ -48,17 +61,19 @@ class SnapshotController {
   static Status run(const AwaitTransfer& /*step*/, const VolumeController& /*volume*/) {
     return {};
   }
-  static Status run(const WriteReport& /*step*/, const VolumeController& /*volume*/) { return {}; }
+  static Status run(const WriteSnapshotStatus& /*step*/, const VolumeController& /*volume*/) {
+    return {};
+  }
 
   [[nodiscard]] LogicalVolume& object() { return progress_.seen; }
   [[nodiscard]] Status start(const VolumeController& volume, Operation operation);
-  // Keeps the transfer's state. NotFound is a result: lvmd does not know the transfer.
-  [[nodiscard]] Status keep_state(Result<Transfer> transfer);
-  [[nodiscard]] Status keep(Result<Transfer> transfer);
+  // Saves the transfer's state. Treats NotFound as "unknown transfer" instead of as an error.
+  [[nodiscard]] Status save_transfer_if_known(Result<Transfer> transfer);
+  [[nodiscard]] Status save_transfer(Result<Transfer> transfer);
 
   const OnlineServices& services_;
   VolumeStore& store_;
-  VolumeService& service_;
+  client::VolumeService& service_;
   ObjectProgress& progress_;
   SnapshotObserved observed_;
 };

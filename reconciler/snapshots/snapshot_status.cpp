@@ -5,19 +5,38 @@
 #include <string_view>
 #include <utility>
 
-#include "reconciler/model/condition.hpp"
-#include "reconciler/model/reason.hpp"
-#include "reconciler/model/text_limit.hpp"
+#include "lib/api/condition.hpp"
+#include "lib/api/reason.hpp"
+#include "lib/api/text_limit.hpp"
 #include "reconciler/volumes/failure.hpp"
-#include "reconciler/volumes/provisioned.hpp"
+#include "reconciler/volumes/object_progress.hpp"
 
 namespace lvmd::reconciler {
+
+VolumeStatus merge(const LogicalVolume& object, const SnapshotUpdate& update) {
+  VolumeStatus status = update.volume ? merge(object, *update.volume) : object.status;
+  if (update.snapshot) status.snapshot = update.snapshot;
+  status.observed_generation = object.generation;
+  if (!update.condition.type.empty()) set_condition(status.conditions, update.condition);
+  return status;
+}
+
+VolumeStatus merge(const LogicalVolume& object, const VolumeStatus& volume) {
+  VolumeStatus status = volume;
+  status.snapshot = object.status.snapshot;
+  status.csi = object.status.csi;
+  status.conditions = object.status.conditions;
+  for (const Condition& condition : volume.conditions)
+    if (is_owned_condition(condition.type)) set_condition(status.conditions, condition);
+  return status;
+}
+
 namespace {
 
 SnapshotStatus pending(const LogicalVolume& desired, Operation operation) {
   return {.operation = operation,
           .phase = SnapshotPhase::kPending,
-          .version = std::string{kStoredVersion},
+          .version = std::string{kBackupFormatVersion},
           .attempts = 1,
           .retry_requested_at = retry_request(desired)};
 }
@@ -32,7 +51,7 @@ SnapshotStatus pending_for_same_backup(const LogicalVolume& desired, Operation o
   return snapshot;
 }
 
-// What conditions and errors say about an operation.
+// The condition type, reasons and error code of an operation.
 struct OperationWords {
   std::string_view condition_type;
   std::string_view running;
@@ -43,14 +62,14 @@ struct OperationWords {
 OperationWords words_of(Operation operation) {
   switch (operation) {
     case Operation::kBackup:
-      return {kBackupReadyType, own_reason::kBackupRunning, own_reason::kBackupSucceeded,
-              "SnapshotExecutionFailed"};
+      return {kBackupReadyType, reconciler_reason::kBackupRunning,
+              reconciler_reason::kBackupSucceeded, "SnapshotExecutionFailed"};
     case Operation::kRestore:
-      return {kRestoreReadyType, own_reason::kRestoreRunning, own_reason::kRestoreSucceeded,
-              "RestoreExecutionFailed"};
+      return {kRestoreReadyType, reconciler_reason::kRestoreRunning,
+              reconciler_reason::kRestoreSucceeded, "RestoreExecutionFailed"};
     case Operation::kDelete:
-      return {kSnapshotDeletedType, own_reason::kDeleteRunning, own_reason::kDeleteSucceeded,
-              "DeleteExecutionFailed"};
+      return {kSnapshotDeletedType, reconciler_reason::kDeleteRunning,
+              reconciler_reason::kDeleteSucceeded, "DeleteExecutionFailed"};
   }
   return {};
 }
@@ -59,7 +78,7 @@ Condition condition_of(const SnapshotStatus& snapshot) {
   const OperationWords words = words_of(snapshot.operation);
   switch (snapshot.phase) {
     case SnapshotPhase::kPending:
-      return make_condition(words.condition_type, kUnknown, own_reason::kPending);
+      return make_condition(words.condition_type, kUnknown, reconciler_reason::kPending);
     case SnapshotPhase::kRunning:
       return make_condition(words.condition_type, kUnknown, words.running);
     case SnapshotPhase::kSucceeded:
@@ -140,7 +159,7 @@ SnapshotStatus pending_deletion(const LogicalVolume& desired) {
   return pending_for_same_backup(desired, Operation::kDelete);
 }
 
-SnapshotStatus pending_again(const LogicalVolume& desired, bool requested) {
+SnapshotStatus pending_retry(const LogicalVolume& desired, bool requested) {
   const SnapshotStatus& before = *desired.status.snapshot;
   SnapshotStatus snapshot = pending_for_same_backup(desired, before.operation);
   snapshot.attempts = requested ? 1 : before.attempts + 1;
@@ -152,7 +171,7 @@ SnapshotStatus advance(const SnapshotStatus& before, const Transfer& transfer) {
   const bool failed = has_ended(transfer) && transfer.phase != TransferPhase::kSucceeded;
   if (transfer.start_time) after.start_time = to_timestamp(*transfer.start_time);
   if (transfer.progress != TransferProgress{}) after.progress = transfer.progress;
-  // A transfer that succeeded at once was Running before, and the status shows that first.
+  // The status passes through Running even if the transfer succeeded immediately.
   if (before.phase == SnapshotPhase::kRunning || failed) {
     if (has_ended(transfer)) return ended(std::move(after), transfer);
   }
@@ -173,32 +192,33 @@ std::optional<Transfer> refused_transfer(Operation operation, const Error& error
                                          .transient = error.code == Code::kInternal}};
 }
 
-SnapshotReport report_of(const LogicalVolume& desired, SnapshotStatus snapshot) {
-  SnapshotReport report{.condition = condition_of(snapshot)};
+SnapshotUpdate snapshot_update(const LogicalVolume& desired, SnapshotStatus snapshot) {
+  SnapshotUpdate update{.condition = condition_of(snapshot)};
   const VolumeStatus& status = desired.status;
   const bool is_restored =
       snapshot.operation == Operation::kRestore && snapshot.phase == SnapshotPhase::kSucceeded;
   if (is_restored && status.volume_id.empty() && status.current_size) {
-    const Bytes wanted = parse_wanted_size(desired.spec.size).value_or(*status.current_size);
-    report.volume = provisioned_status(desired, *status.current_size, wanted);
+    const Quantity wanted = parse_wanted_size(desired.spec.size).value_or(*status.current_size);
+    update.volume = provisioned_status(desired, *status.current_size, wanted);
   }
-  report.snapshot = std::move(snapshot);
-  return report;
+  update.snapshot = std::move(snapshot);
+  return update;
 }
 
-SnapshotReport cleaned_report() {
-  return {.condition = make_condition(kSnapshotCleanedType, kTrue, own_reason::kVolumeRemoved)};
+SnapshotUpdate volume_removed_update() {
+  return {.condition =
+              make_condition(kSnapshotCleanedType, kTrue, reconciler_reason::kVolumeRemoved)};
 }
 
-SnapshotReport blocked_report(const LogicalVolume& desired, const Error& error) {
-  SnapshotReport report{.condition = make_condition(blocked_condition(desired), kFalse,
+SnapshotUpdate blocked_update(const LogicalVolume& desired, const Error& error) {
+  SnapshotUpdate update{.condition = make_condition(blocked_condition(desired), kFalse,
                                                     camel_case(reason_of(error)), describe(error))};
   const auto& snapshot = desired.status.snapshot;
-  if (snapshot && is_ours(*snapshot) && snapshot->phase != SnapshotPhase::kSucceeded) {
-    report.snapshot = snapshot;
-    report.snapshot->message = truncate_text(describe(error));
+  if (snapshot && is_written_by_lvmd(*snapshot) && snapshot->phase != SnapshotPhase::kSucceeded) {
+    update.snapshot = snapshot;
+    update.snapshot->message = truncate_text(describe(error));
   }
-  return report;
+  return update;
 }
 
 }  // namespace lvmd::reconciler

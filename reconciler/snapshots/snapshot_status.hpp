@@ -1,5 +1,6 @@
-// The state machine of status.snapshot, and the object's conditions about it. snapshots/plan.hpp
-// decides the next step. Rules: R-ONLINE-4, R-ONLINE-6, R-ONLINE-7. Pure.
+// Computes status.snapshot and the related conditions, which describe a transfer (a backup, a
+// restore, or the deletion of a backup). The functions do no I/O. Rules: R-ONLINE-4, R-ONLINE-6,
+// R-ONLINE-7.
 //
 //   (none) → Pending → Running → Succeeded
 //               │         └────→ Failed ─→ Pending, by a retry
@@ -8,36 +9,54 @@
 
 #include <optional>
 
-#include "reconciler/model/logical_volume.hpp"
-#include "reconciler/snapshots/snapshot_report.hpp"
+#include "lib/api/logical_volume.hpp"
 
 namespace lvmd::reconciler {
 
-// status.snapshot of a transfer that is requested and not started.
+// A status update from the snapshot controller.
+struct SnapshotUpdate {
+  // If empty, status.snapshot stays unchanged.
+  std::optional<SnapshotStatus> snapshot{};
+  // A condition without a type is not written.
+  Condition condition{};
+  // Set if the update also changes the fields that describe the volume [R-ONLINE-3, R-ONLINE-4].
+  std::optional<VolumeStatus> volume{};
+
+  friend bool operator==(const SnapshotUpdate&, const SnapshotUpdate&) = default;
+};
+
+// Returns the object's status with `update` applied.
+[[nodiscard]] VolumeStatus merge(const LogicalVolume& object, const SnapshotUpdate& update);
+
+// Returns the object's status with the volume fields of `volume`. status.snapshot stays unchanged.
+[[nodiscard]] VolumeStatus merge(const LogicalVolume& object, const VolumeStatus& volume);
+
+// These functions return status.snapshot for a transfer that has not started yet.
 [[nodiscard]] SnapshotStatus pending_backup(const LogicalVolume& desired,
                                             const LocationName& storage);
 [[nodiscard]] SnapshotStatus pending_restore(const LogicalVolume& desired);
-// For the deletion of a backup. Repository and location stay.
+// For the deletion of the backup. Keeps the repository and the backup location.
 [[nodiscard]] SnapshotStatus pending_deletion(const LogicalVolume& desired);
-// After a failure. `requested`: by the annotation, so that the attempts are counted from 1 again.
-[[nodiscard]] SnapshotStatus pending_again(const LogicalVolume& desired, bool requested);
+// For a retry. `requested` means that the user asked for it with an annotation. The attempt count
+// then restarts at 1.
+[[nodiscard]] SnapshotStatus pending_retry(const LogicalVolume& desired, bool requested);
 
-// `before`, after lvmd reported `transfer`: one transition of the state machine, or newer progress.
+// Applies the state that lvmd reported: either one phase transition, or newer progress.
 [[nodiscard]] SnapshotStatus advance(const SnapshotStatus& before, const Transfer& transfer);
 
-// A refused Start as a failed transfer. Absent when the Start can be retried unchanged: lvmd is
-// unavailable or too old, or has no free slot.
+// Converts the error of a Start RPC into a failed transfer. Returns nullopt if the RPC should be
+// retried because lvmd is unavailable, too old, or at its limit of concurrent transfers.
 [[nodiscard]] std::optional<Transfer> refused_transfer(Operation operation, const Error& error);
 
-// The report of `snapshot` with its condition. The end of a restore also reports the volume, when
-// volumeID was withheld.
-[[nodiscard]] SnapshotReport report_of(const LogicalVolume& desired, SnapshotStatus snapshot);
+// Returns the update for `snapshot` and its condition. After a successful restore, the update also
+// sets volumeID if that is still empty.
+[[nodiscard]] SnapshotUpdate snapshot_update(const LogicalVolume& desired, SnapshotStatus snapshot);
 
-// The report after the volume of a stored snapshot was removed [R-ONLINE-5].
-[[nodiscard]] SnapshotReport cleaned_report();
+// Returns the update for the removal of a backed-up snapshot's local volume [R-ONLINE-5].
+[[nodiscard]] SnapshotUpdate volume_removed_update();
 
-// The report when a precondition of the transfer is not met: in a condition, and never in
-// status.code, because clients give up on a code.
-[[nodiscard]] SnapshotReport blocked_report(const LogicalVolume& desired, const Error& error);
+// Returns the update for an unmet precondition of the transfer. It sets a condition and never
+// status.code, because clients give up when they see a code.
+[[nodiscard]] SnapshotUpdate blocked_update(const LogicalVolume& desired, const Error& error);
 
 }  // namespace lvmd::reconciler

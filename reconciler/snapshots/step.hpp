@@ -1,4 +1,4 @@
-// What can be done next for an object's backup or restore, or for the deletion of its backup.
+// The steps of a transfer: the backup or restore of a LogicalVolume, or the deletion of its backup.
 #pragma once
 
 #include <cstdint>
@@ -6,9 +6,9 @@
 #include <type_traits>
 #include <variant>
 
-#include "lvmd/base/error.hpp"
-#include "reconciler/model/transfer.hpp"
-#include "reconciler/snapshots/snapshot_report.hpp"
+#include "lib/api/transfer.hpp"
+#include "lib/base/error.hpp"
+#include "reconciler/snapshots/snapshot_status.hpp"
 #include "reconciler/volumes/step.hpp"
 
 namespace lvmd::reconciler {
@@ -20,7 +20,6 @@ struct FindSnapshotClass {
   friend bool operator==(const FindSnapshotClass&, const FindSnapshotClass&) = default;
 };
 
-// Reads the PersistentVolume of that name.
 struct FindPersistentVolume {
   static constexpr StepTraits kTraits = transfer_step("find persistent volume").read_only();
   std::string name;
@@ -35,19 +34,19 @@ struct FindBackupLocation {
 };
 
 // Reads the objects of all nodes that have this object as their source [R-ONLINE-15].
-struct FindCopies : NoArguments {
+struct FindDependents : NoArguments {
   static constexpr StepTraits kTraits = transfer_step("find copies").read_only();
 };
 
-// A precondition of the transfer is not met. It is reported and retried, and does not concern the
-// volume.
-struct TransferUnmet {
+// Reports an unmet precondition of the transfer, which is then retried. The volume is not affected.
+struct UnmetTransferPrecondition {
   static constexpr StepTraits kTraits = transfer_step("check transfer").read_only();
   Error error;
-  friend bool operator==(const TransferUnmet&, const TransferUnmet&) = default;
+  friend bool operator==(const UnmetTransferPrecondition&,
+                         const UnmetTransferPrecondition&) = default;
 };
 
-// The three Start calls take all arguments from status.snapshot.
+// The next three steps read their arguments from status.snapshot.
 struct StartBackup : NoArguments {
   static constexpr StepTraits kTraits = transfer_step("start backup");
 };
@@ -73,41 +72,41 @@ struct CancelTransfer {
   friend bool operator==(const CancelTransfer&, const CancelTransfer&) = default;
 };
 
-// The transfer runs. There is nothing to do until its state changes.
+// Waits until the state of the running transfer changes.
 struct AwaitTransfer {
   static constexpr StepTraits kTraits = store_step("await transfer").read_only();
   Operation operation = Operation::kBackup;
   friend bool operator==(const AwaitTransfer&, const AwaitTransfer&) = default;
 };
 
-// There is nothing to do until the next attempt is due.
+// Waits until the next attempt is due.
 struct AwaitRetry {
   static constexpr StepTraits kTraits = store_step("await retry").read_only();
   std::uint32_t attempts = 0;
   friend bool operator==(const AwaitRetry&, const AwaitRetry&) = default;
 };
 
-// RemoveLV for the volume of a stored snapshot. The object stays [R-ONLINE-5].
+// Removes the local volume of a backed-up snapshot, and keeps the object [R-ONLINE-5].
 struct RemoveSnapshotVolume : NoArguments {
   static constexpr StepTraits kTraits = transfer_step("remove snapshot volume");
 };
 
-// Writes what the snapshot controller reports into the status.
-struct WriteReport {
+// Writes status.snapshot and its condition.
+struct WriteSnapshotStatus {
   static constexpr StepTraits kTraits = store_step("write status");
-  SnapshotReport report;
-  friend bool operator==(const WriteReport&, const WriteReport&) = default;
+  SnapshotUpdate report;
+  friend bool operator==(const WriteSnapshotStatus&, const WriteSnapshotStatus&) = default;
 };
 
 using SnapshotStep =
-    std::variant<FindSnapshotClass, FindPersistentVolume, FindBackupLocation, FindCopies,
-                 TransferUnmet, StartBackup, StartRestore, DeleteBackup, FollowTransfer,
-                 CancelTransfer, AwaitTransfer, AwaitRetry, RemoveSnapshotVolume, WriteReport>;
+    std::variant<FindSnapshotClass, FindPersistentVolume, FindBackupLocation, FindDependents,
+                 UnmetTransferPrecondition, StartBackup, StartRestore, DeleteBackup, FollowTransfer,
+                 CancelTransfer, AwaitTransfer, AwaitRetry, RemoveSnapshotVolume,
+                 WriteSnapshotStatus>;
 
-// A step of either controller.
 using Step = std::variant<VolumeStep, SnapshotStep>;
 
-// Null when the step is of another kind.
+// Returns the step as `Kind`, or null if it has another type.
 template <typename Kind>
 [[nodiscard]] const Kind* get_kind(const Step& step) {
   const auto get = []<typename Other>(const Other& other) -> const Kind* {

@@ -18,7 +18,7 @@ void TransferWatcher::follow(const Key& key, const TransferName& name) {
 
 void TransferWatcher::watch(const Key& key, const TransferName& name, Stream& stream) {
   bool has_ended_now = false;
-  // The stream's status adds nothing to the state that is read afterwards.
+  // The stream's status is ignored, because the controller reads the transfer's state afterwards.
   static_cast<void>(service_.watch(name, [&](const Transfer& transfer) {
     has_ended_now = has_ended_now || has_ended(transfer);
   }));

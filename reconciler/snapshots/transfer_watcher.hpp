@@ -1,5 +1,5 @@
-// Calls back when lvmd reports the end of a transfer. The result is read again then: a missed end
-// costs one interval and nothing else. Safe from every thread.
+// Notifies the controller when lvmd reports the end of a transfer, such as a backup or restore. The
+// controller also polls, so a missed notification only causes a delay. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -10,8 +10,8 @@
 #include <thread>
 #include <utility>
 
-#include "reconciler/lvmd_client/transfer_service.hpp"
-#include "reconciler/model/logical_volume.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "lib/client/transfer_service.hpp"
 
 namespace lvmd::reconciler {
 
@@ -19,16 +19,16 @@ class TransferWatcher {
  public:
   using Ended = std::function<void(const Key&)>;
 
-  // Threads of the watcher call `ended`. `service` must outlive the watcher. Stop it before stop(),
-  // which waits for its streams.
-  TransferWatcher(TransferService& service, Ended ended)
+  // Calls `ended` on the watcher's threads. `service` must outlive the watcher. Stop `service`
+  // before calling stop(), which waits for the gRPC streams to end.
+  TransferWatcher(client::TransferService& service, Ended ended)
       : service_(service), ended_(std::move(ended)) {}
   TransferWatcher(const TransferWatcher&) = delete;
   TransferWatcher& operator=(const TransferWatcher&) = delete;
   ~TransferWatcher() { stop(); }
 
-  // One stream for each object, until the transfer has ended or lvmd is unavailable. Does nothing
-  // while there is a stream.
+  // Watches the transfer until it ends or lvmd becomes unavailable. Does nothing if `key` is
+  // already being watched.
   void follow(const Key& key, const TransferName& name);
 
   void stop();
@@ -41,7 +41,7 @@ class TransferWatcher {
 
   void watch(const Key& key, const TransferName& name, Stream& stream);
 
-  TransferService& service_;
+  client::TransferService& service_;
   Ended ended_;
   std::mutex mutex_;
   bool stopped_ = false;

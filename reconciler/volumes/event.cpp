@@ -8,7 +8,7 @@
 namespace lvmd::reconciler {
 namespace {
 
-// The failure as text for a person; empty when there is none.
+// Returns the failure message, or "" if the status reports no failure.
 std::string failure_in(const VolumeStatus& status) {
   if (!status.message.empty()) return status.message;
   for (const std::string_view type : kVolumeConditions) {
@@ -27,7 +27,7 @@ std::string_view failed_reason(const LogicalVolume& object) {
   return has_volume(object) ? "ResizeFailed" : "CreateFailed";
 }
 
-// "BackupSucceeded", with the repository or the cause. Absent when no transfer has ended.
+// Returns an event such as "BackupSucceeded" if a transfer has just ended.
 std::optional<Event> transfer_event(const VolumeStatus& before, const VolumeStatus& after) {
   if (!after.snapshot) return std::nullopt;
   const SnapshotStatus& snapshot = *after.snapshot;
@@ -59,7 +59,7 @@ std::optional<Event> event_of(const LogicalVolume& before, const VolumeStatus& a
   const std::string size = format_quantity(*after.current_size);
   if (before.status.volume_id.empty())
     return Event{.reason = "Created",
-                 .message = fmt::format("created volume {} of {}", after.volume_id, size)};
+                 .message = fmt::format("created volume {} of size {}", after.volume_id, size)};
   const auto& old_size = before.status.current_size;
   if (old_size && *old_size < *after.current_size)
     return Event{.reason = "Resized",
@@ -75,8 +75,9 @@ Event deleted_event(const LogicalVolume& object) {
 Event abandoned_event(const LogicalVolume& object) {
   return {.is_warning = true,
           .reason = "Abandoned",
-          .message = fmt::format("released by annotation {}: volume {}, if it exists, stays",
-                                 kAbandonAnnotation, object.uid)};
+          .message = fmt::format(
+              "abandoned because of annotation {}: volume {}, if it exists, is not removed",
+              kAbandonAnnotation, object.uid)};
 }
 
 }  // namespace lvmd::reconciler

@@ -1,18 +1,18 @@
-// Which writes of a status are reported as events.
+// Builds the Kubernetes events for a LogicalVolume object [R-EVENT-1].
 #pragma once
 
 #include <optional>
 
-#include "reconciler/model/event.hpp"
-#include "reconciler/model/logical_volume.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "reconciler/stores/stores.hpp"
 
 namespace lvmd::reconciler {
 
-// The event for the change from `before` to the status `after`: a volume was created or grown, or a
-// new failure [R-EVENT-1]. Absent for all other changes.
+// Returns the event for a status change: the volume was created or expanded, a backup or restore
+// ended, or a new failure occurred. Returns nullopt for any other change.
 [[nodiscard]] std::optional<Event> event_of(const LogicalVolume& before, const VolumeStatus& after);
 
-// The object is deleted, with or without its volume [R-EVENT-1].
+// Return the event for a deleted object whose volume was removed (deleted) or kept (abandoned).
 [[nodiscard]] Event deleted_event(const LogicalVolume& object);
 [[nodiscard]] Event abandoned_event(const LogicalVolume& object);
 

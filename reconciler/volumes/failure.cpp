@@ -4,15 +4,15 @@
 #include <array>
 #include <string_view>
 
-#include "lvmd/base/reason.hpp"
-#include "reconciler/model/names.hpp"
-#include "reconciler/model/reason.hpp"
-#include "reconciler/model/text_limit.hpp"
+#include "lib/api/names.hpp"
+#include "lib/api/reason.hpp"
+#include "lib/api/text_limit.hpp"
+#include "lib/base/reason.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
-// The volume was created and does not exist any more. With an unknown class, that is not known.
+// NotFound for an unknown device class does not prove that the volume is gone.
 bool is_volume_lost(const LogicalVolume& object, const Error& error) {
   return has_volume(object) && error.code == Code::kNotFound &&
          error.reason != lvmd::reason::kUnknownDeviceClass;
@@ -20,9 +20,9 @@ bool is_volume_lost(const LogicalVolume& object, const Error& error) {
 
 std::string_view condition_for(const LogicalVolume& object, const Error& error) {
   const bool stands = has_volume(object) && !object.removal_wanted &&
-                      error.reason != own_reason::kForeignVolumeId &&
-                      error.reason != own_reason::kForeignSnapshot &&
-                      error.reason != own_reason::kOnlineSnapshotsOff &&
+                      error.reason != reconciler_reason::kForeignVolumeId &&
+                      error.reason != reconciler_reason::kForeignSnapshot &&
+                      error.reason != reconciler_reason::kOnlineSnapshotsOff &&
                       !is_volume_lost(object, error);
   return stands ? kResizedType : kReadyType;
 }
@@ -34,9 +34,9 @@ bool is_transient(Code code) {
          code == Code::kCancelled || code == Code::kUnknown;
 }
 
-bool is_lvmd_away(const Error& error) {
-  return error.code == Code::kUnavailable &&
-         (error.reason == own_reason::kLvmdUnreachable || error.reason == lvmd::reason::kStopping);
+bool is_unavailable(const Error& error) {
+  return error.code == Code::kUnavailable && (error.reason == reconciler_reason::kLvmdUnreachable ||
+                                              error.reason == lvmd::reason::kStopping);
 }
 
 bool is_refused_creation(const LogicalVolume& object, const Error& error) {
@@ -76,7 +76,7 @@ std::string_view to_string(Phase phase) {
   return name_of(kNames, phase);
 }
 
-VolumeStatus renewed_status(const LogicalVolume& object) {
+VolumeStatus status_without_failure(const LogicalVolume& object) {
   VolumeStatus status = object.status;
   status.code = 0;
   status.message.clear();
@@ -84,7 +84,7 @@ VolumeStatus renewed_status(const LogicalVolume& object) {
   for (const std::string_view type : kVolumeConditions)
     if (const Condition* const old = find_condition(status.conditions, type);
         old != nullptr && old->status == kFalse)
-      set_condition(status.conditions, make_condition(type, kUnknown, own_reason::kPending));
+      set_condition(status.conditions, make_condition(type, kUnknown, reconciler_reason::kPending));
   return status;
 }
 

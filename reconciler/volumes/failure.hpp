@@ -1,43 +1,41 @@
-// The effect of an error on an object's status.
+// Classifies errors, and reports them in the status of a LogicalVolume object.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <string_view>
 
-#include "reconciler/model/logical_volume.hpp"
+#include "lib/api/logical_volume.hpp"
 
 namespace lvmd::reconciler {
 
-// The cause can disappear soon without a change [R-FAIL-1].
+// Returns true if a retry can succeed without any action by the user [R-FAIL-1].
 [[nodiscard]] bool is_transient(Code code);
 
-// lvmd itself is unavailable. That is not about one object, so no object's status shows it
-// [R-FAIL-9].
-[[nodiscard]] bool is_lvmd_away(const Error& error);
+// Returns true if lvmd is unreachable or stopping. No status reports such an error [R-FAIL-9].
+[[nodiscard]] bool is_unavailable(const Error& error);
 
-// lvmd, or the object's own source, refuses the creation. Clients react to it, so it is retried
-// less often [R-FAIL-10].
+// Returns true if the creation of the volume failed with an error that is not transient. The
+// reconciler then retries less often, so that clients have time to react [R-FAIL-10].
 [[nodiscard]] bool is_refused_creation(const LogicalVolume& object, const Error& error);
 
-// The object's status after `error`. volumeID and currentSize stay. Only the conditions show a
-// transient error, because clients give up on a code [R-FAIL-1, R-FAIL-2]. A failure with an
-// existing volume is in Resized, every other one in Ready [R-OBJ-25].
+// Returns the status that reports `error`, with volumeID and currentSize unchanged. A transient
+// error sets only a condition, because clients give up when they see status.code [R-FAIL-1,
+// R-FAIL-2]. The condition is Resized for a failure with an existing volume, and Ready otherwise
+// [R-OBJ-25].
 [[nodiscard]] VolumeStatus failed_status(const LogicalVolume& object, const Error& error);
 
-// The status shows a failure.
 [[nodiscard]] bool shows_failure(const VolumeStatus& status);
 
-// The state of an object in one word, for dashboards [R-SERVE-4].
+// The state of an object, as a label of the metrics [R-SERVE-4].
 enum class Phase : std::uint8_t { kPending, kReady, kFailed, kDeleting };
 inline constexpr std::array kPhases{Phase::kPending, Phase::kReady, Phase::kFailed,
                                     Phase::kDeleting};
 
 [[nodiscard]] Phase phase_of(const LogicalVolume& object);
-// "Pending".
 [[nodiscard]] std::string_view to_string(Phase phase);
 
-// The status without its failure: the result of the current request is not known yet [R-FAIL-11].
-[[nodiscard]] VolumeStatus renewed_status(const LogicalVolume& object);
+// Returns the status without the failure that an earlier version of the object caused [R-FAIL-11].
+[[nodiscard]] VolumeStatus status_without_failure(const LogicalVolume& object);
 
 }  // namespace lvmd::reconciler

@@ -1,29 +1,77 @@
-// What lvmd and the store reported about an object's volume since planning for it began.
+// What a reconciliation has read about the volume, device class and source of a LogicalVolume.
 #pragma once
 
 #include <optional>
+#include <string>
+#include <vector>
 
-#include "reconciler/volumes/device_class.hpp"
-#include "reconciler/volumes/source.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::reconciler {
 
-// Empty at first: the plans request what they need.
+// A device class that may hold the volume: a class of the VG in spec.vgName, or the default class.
+struct ClassCandidate {
+  std::string name;
+  // The class contains the object's volume.
+  bool has_volume = false;
+
+  friend bool operator==(const ClassCandidate&, const ClassCandidate&) = default;
+};
+
+using Classes = std::vector<ClassCandidate>;
+
+// Returns true if the reconciler must first read device classes from lvmd: those of spec.vgName
+// [R-OBJ-17], or the default class for a volume that does not exist yet [R-CREATE-8].
+[[nodiscard]] bool needs_classes(const LogicalVolume& object);
+
+// Returns spec.deviceClass if needs_classes() is false. Otherwise, selects from `classes` the
+// default class ("" if there is none), the class that has the volume, or the VG's only class.
+//
+// Fails with Unavailable if the VG has no usable class, and with FailedPrecondition if it has
+// several and none has the volume. A removal then uses the first class instead [R-OBJ-17].
+[[nodiscard]] Result<std::string> device_class_of(const LogicalVolume& object,
+                                                  const Classes& classes);
+
+// The fields that the planner needs from the LogicalVolume object that spec.source names.
+struct Source {
+  bool exists = false;
+  std::string node_name{};
+  std::string volume_id{};
+  std::optional<Quantity> size{};
+  // Only backups and restores use the remaining fields.
+  std::string uid{};
+  std::string spec_name{};
+  bool is_snapshot = false;
+  std::optional<SnapshotStatus> snapshot{};
+  bool removal_wanted = false;
+};
+
+// Returns InvalidArgument if the object is its own source, or has a source and an invalid
+// spec.accessType [R-SRC-2].
+[[nodiscard]] std::optional<Error> check_source_fields(const LogicalVolume& desired);
+
+// Returns an error if `source` does not allow a snapshot of size `wanted`. Unavailable means that
+// the source has no volume yet [R-SRC-4].
+[[nodiscard]] std::optional<Error> check_source(const LogicalVolume& desired, const Source& source,
+                                                Quantity wanted);
+
+// The results of the steps so far. The planner requests each value when it needs it.
 struct VolumeObserved {
   // The device classes of spec.vgName, or the default class, after FindClasses.
   std::optional<Classes> classes{};
-  // LookUp succeeded.
+  // The LookUp step succeeded.
   bool looked_up = false;
-  // The volume's real size, from the last call that returned it. Absent: no volume was seen.
-  std::optional<Bytes> size{};
+  // The actual size that lvmd last reported. Empty if no call has found the volume.
+  std::optional<Quantity> size{};
   // The object of spec.source, after FindSource.
   std::optional<Source> source{};
   // RemoveLV returned OK or NOT_FOUND.
   bool removed = false;
-  // The volume of an abandoned object has no owner any more [R-DELETE-5].
+  // The object is deleted but its volume is kept, and the ClearOwner step succeeded [R-DELETE-5].
   bool owner_cleared = false;
-  // The request has changed since the status was written [R-FAIL-11].
-  bool renewed = false;
+  // The object has changed outside its status since the last status write [R-FAIL-11].
+  bool request_changed = false;
 };
 
 }  // namespace lvmd::reconciler

@@ -2,15 +2,15 @@
 
 #include <utility>
 
-#include "reconciler/model/reason.hpp"
+#include "lib/api/reason.hpp"
 #include "reconciler/volumes/failure.hpp"
-#include "reconciler/volumes/provisioned.hpp"
+#include "reconciler/volumes/object_progress.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
 VolumeStep refuse(const LogicalVolume& desired, const Error& error) {
-  return settle(desired, failed_status(desired, error));
+  return write_if_changed(desired, failed_status(desired, error));
 }
 
 // A status that names another volume was copied from another object. Acting on that volume, or on
@@ -19,50 +19,49 @@ std::optional<Error> check_volume_id(const LogicalVolume& desired) {
   const std::string& volume_id = desired.status.volume_id;
   if (volume_id.empty() || volume_id == desired.uid) return std::nullopt;
   return make_error(Code::kFailedPrecondition,
-                    "status.volumeID \"{}\" is not this object's volume \"{}\": neither is "
-                    "changed; to delete the object and keep the volume, set the annotation {}",
+                    "status.volumeID \"{}\" is not this object's volume \"{}\", so neither volume "
+                    "is changed; to delete the object and keep the volume, set the annotation {}",
                     volume_id, desired.uid, kAbandonAnnotation)
-      .because(own_reason::kForeignVolumeId);
+      .because(reconciler_reason::kForeignVolumeId);
 }
 
 VolumeStep plan_removal(const LogicalVolume& desired, const VolumeObserved& observed,
                         const SnapshotConstraint& constraint) {
   if (!desired.has_finalizer) return Nothing{};  // [R-PLAN-2]
-  if (is_abandoned(desired))                     // [R-PLAN-12]
+  if (is_abandoned(desired))
     return observed.owner_cleared ? VolumeStep{Abandon{}} : VolumeStep{ClearOwner{}};
   if (const auto foreign = check_volume_id(desired)) return refuse(desired, *foreign);
   if (!observed.removed && constraint.refusal) return refuse(desired, *constraint.refusal);
   if (!desired.removal_begun) return BeginRemoval{};  // [R-REC-3]
-  if (observed.removed) return RemoveFinalizer{};     // [R-PLAN-4]
-  if (constraint.blocks_removal) return Yield{};      // [R-ONLINE-8]
-  if (auto step = settle_class(desired, observed)) return std::move(*step);
-  return Remove{};  // [R-PLAN-3]
+  if (observed.removed) return RemoveFinalizer{};
+  if (constraint.blocks_removal) return Yield{};  // [R-ONLINE-8]
+  if (auto step = resolve_class(desired, observed)) return std::move(*step);
+  return Remove{};
 }
 
-// The failure belongs to an earlier request: a client must not take it for the response to the
-// current one [R-FAIL-11]. The API server counts the changes of the spec. The reconciliation
-// reports other changes, and those in a store that does not count.
-bool is_failure_of_the_past(const LogicalVolume& desired, const VolumeObserved& observed,
-                            const SnapshotConstraint& constraint) {
-  const bool changed = observed.renewed || desired.status.observed_generation != desired.generation;
+// A client must not mistake the failure of an earlier request for the result of the current one
+// [R-FAIL-11]. metadata.generation reveals spec changes, and `request_changed` reveals the others.
+bool is_failure_outdated(const LogicalVolume& desired, const VolumeObserved& observed,
+                         const SnapshotConstraint& constraint) {
+  const bool changed =
+      observed.request_changed || desired.status.observed_generation != desired.generation;
   return (changed || constraint.is_refusal_outdated) && shows_failure(desired.status);
 }
 
-// An empty volume, to be filled from a backup [R-ONLINE-3]. The decision is durable before the
-// volume is created.
+// The decision to restore is persisted before the empty volume is created [R-ONLINE-3].
 VolumeStep plan_restored(const LogicalVolume& desired, const VolumeObserved& observed,
-                         const SnapshotConstraint& constraint, Bytes size) {
+                         const SnapshotConstraint& constraint, Quantity size) {
   if (!desired.has_metadata || desired.uid.empty() || desired.restore_from.empty())
     return AddFinalizer{constraint.restore_from};
   if (!observed.size) return Create{.size = size, .restore = desired.uid};
   return Yield{};
 }
 
-// [R-PLAN-8], section 3. The finalizer is added after the class was found: an object with a wrong
-// class must not keep a finalizer or a record [R-REC-2].
+// The finalizer is added only after the device class is found, because an object with a wrong class
+// must not keep a finalizer or a record [R-REC-2].
 VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& observed,
-                       const SnapshotConstraint& constraint, Bytes size) {
-  if (auto step = settle_class(desired, observed)) return std::move(*step);
+                       const SnapshotConstraint& constraint, Quantity size) {
+  if (auto step = resolve_class(desired, observed)) return std::move(*step);
   if (!observed.looked_up) return LookUp{};  // [R-CREATE-2]
   if (constraint.creation == CreationMode::kUndecided) return Yield{};
   if (constraint.creation == CreationMode::kRestore)
@@ -70,7 +69,8 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
   const bool is_snapshot = !desired.spec.source.empty();
   if (is_snapshot && !observed.size) {
     if (!observed.source) return FindSource{};
-    if (auto unmet = check_source(desired, *observed.source, size)) return Unmet{std::move(*unmet)};
+    if (auto unmet = check_source(desired, *observed.source, size))
+      return UnmetPrecondition{std::move(*unmet)};
   }
   if (!desired.has_metadata || desired.uid.empty()) return AddFinalizer{};  // [R-CREATE-1, R-REC-1]
   if (!observed.size && is_snapshot) return CreateSnapshot{observed.source->volume_id, size};
@@ -78,44 +78,45 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
   return WriteStatus{provisioned_status(desired, *observed.size, size)};  // [R-CREATE-4]
 }
 
-// [R-PLAN-9..11], section 4.
-VolumeStep plan_growth(const LogicalVolume& desired, const VolumeObserved& observed, Bytes size) {
+VolumeStep plan_expansion(const LogicalVolume& desired, const VolumeObserved& observed,
+                          Quantity size) {
   const auto current = observed.size ? observed.size : desired.status.current_size;
   if (!current || *current < size) {
-    if (auto step = settle_class(desired, observed)) return std::move(*step);
+    if (auto step = resolve_class(desired, observed)) return std::move(*step);
     return Resize{size};
   }
-  return settle(desired, provisioned_status(desired, *current, size));
+  return write_if_changed(desired, provisioned_status(desired, *current, size));
 }
 
-// A stored snapshot is neither grown nor looked for: its volume is removed [R-ONLINE-5].
-VolumeStep plan_upkeep(const LogicalVolume& desired, const VolumeObserved& observed, Bytes size) {
-  if (!is_stored(desired)) return plan_growth(desired, observed, size);
+// A backed-up snapshot is never expanded or looked up, because its volume is removed [R-ONLINE-5].
+VolumeStep plan_existing_volume(const LogicalVolume& desired, const VolumeObserved& observed,
+                                Quantity size) {
+  if (!is_backed_up(desired)) return plan_expansion(desired, observed, size);
   const auto current = desired.status.current_size;
   if (!current) return Nothing{};
-  return settle(desired, provisioned_status(desired, *current, *current));
+  return write_if_changed(desired, provisioned_status(desired, *current, *current));
 }
 
 }  // namespace
 
 VolumeStep plan_volume(const LogicalVolume& desired, const VolumeObserved& observed,
                        const SnapshotConstraint& constraint) {
-  if (is_pending_deletion(desired)) return Nothing{};  // [R-PLAN-1]
+  if (is_pending_deletion(desired)) return Nothing{};
   if (desired.removal_wanted) return plan_removal(desired, observed, constraint);
   if (desired.defect) return refuse(desired, *desired.defect);
   if (const auto foreign = check_volume_id(desired)) return refuse(desired, *foreign);
   const auto size = parse_wanted_size(desired.spec.size);
-  if (!size) return refuse(desired, size.error());  // [R-PLAN-5]
+  if (!size) return refuse(desired, size.error());
   const auto wrong_source = check_source_fields(desired);
-  if (wrong_source && !has_volume(desired)) return refuse(desired, *wrong_source);  // [R-PLAN-6]
+  if (wrong_source && !has_volume(desired)) return refuse(desired, *wrong_source);
   if (constraint.refusal) return refuse(desired, *constraint.refusal);
-  if (is_failure_of_the_past(desired, observed, constraint))
-    return WriteStatus{renewed_status(desired)};
-  if (constraint.withholds_volume) return Yield{};
+  if (is_failure_outdated(desired, observed, constraint))
+    return WriteStatus{status_without_failure(desired)};
+  if (constraint.withholds_volume_id) return Yield{};
   if (!has_volume(desired)) return plan_create(desired, observed, constraint, *size);
   if (!desired.has_metadata) return AddFinalizer{};  // [R-PLAN-7]
-  if (constraint.blocks_growth) return Yield{};
-  VolumeStep step = plan_upkeep(desired, observed, *size);
+  if (constraint.blocks_expansion) return Yield{};
+  VolumeStep step = plan_existing_volume(desired, observed, *size);
   if (constraint.is_enabled && std::holds_alternative<Nothing>(step)) return Yield{};
   return step;
 }

@@ -4,15 +4,15 @@
 
 #include <algorithm>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
-#include "reconciler/model/reason.hpp"
+#include "lib/api/reason.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 
 namespace lvmd::reconciler {
 namespace {
 
 // The name is a UUID, so it is unique.
-Result<std::optional<ListedVolume>> find_anywhere(VolumeService& service,
+Result<std::optional<ListedVolume>> find_anywhere(client::VolumeService& service,
                                                   const std::string& volume) {
   ASSIGN_OR_RETURN(const auto inventory, service.inventory());
   const auto found = std::ranges::find(inventory.volumes, volume, &ListedVolume::name);
@@ -20,15 +20,16 @@ Result<std::optional<ListedVolume>> find_anywhere(VolumeService& service,
   if (inventory.unusable.empty()) return std::nullopt;
   const UnusableClass& hidden = inventory.unusable.front();
   return fail(Code::kUnavailable,
-              "volume {} may be in device class {}, which cannot be read: {}. The object stays "
-              "until that class is usable, or until it is removed from lvmd.yaml",
+              "volume {} may be in device class {}, which cannot be read: {}. The object is kept "
+              "until that class is usable or is removed from lvmd.yaml",
               volume, hidden.name, hidden.problem)
-      .because(own_reason::kClassNotUsable);
+      .because(reconciler_reason::kClassNotUsable);
 }
 
 }  // namespace
 
-Status remove_everywhere(VolumeService& service, const VolumeName& volume, const Key& object) {
+Status remove_from_any_class(client::VolumeService& service, const client::VolumeName& volume,
+                             const Key& object) {
   Status removed = service.remove(volume);
   if (removed || removed.error().code != Code::kNotFound ||
       removed.error().reason == reason::kUnknownDeviceClass)
@@ -36,9 +37,9 @@ Status remove_everywhere(VolumeService& service, const VolumeName& volume, const
   ASSIGN_OR_RETURN(const auto found, find_anywhere(service, volume.name));
   if (!found) return {};
   const ListedVolume& listed = *found;
-  log::warning(fmt::format(
-      "{}: its volume is not in class \"{}\" but in class \"{}\", as {}: removing it there",
-      to_string(object), volume.device_class, listed.device_class, listed.path));
+  log::warning(
+      fmt::format("{}: its volume is not in device class \"{}\" but in \"{}\"; removing {}",
+                  to_string(object), volume.device_class, listed.device_class, listed.path));
   Status elsewhere = service.remove({.name = listed.name, .device_class = listed.device_class});
   if (!elsewhere && elsewhere.error().code == Code::kNotFound &&
       elsewhere.error().reason != reason::kUnknownDeviceClass)
@@ -46,7 +47,7 @@ Status remove_everywhere(VolumeService& service, const VolumeName& volume, const
   return elsewhere;
 }
 
-Status clear_owner(VolumeService& service, const std::string& volume) {
+Status clear_owner(client::VolumeService& service, const std::string& volume) {
   ASSIGN_OR_RETURN(const auto found, find_anywhere(service, volume));
   if (!found || found->owner.empty()) return {};
   Status cleared =

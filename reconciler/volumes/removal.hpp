@@ -1,23 +1,25 @@
-// Removes an object's volume, or its owner mark, in whichever class the volume is.
+// Removes the volume of a LogicalVolume object, or its owner tag, in any device class. The owner
+// tag is the LVM tag that identifies the reconciler that manages an LV.
 #pragma once
 
 #include <string>
 
-#include "lvmd/base/result.hpp"
-#include "reconciler/lvmd_client/volume_service.hpp"
-#include "reconciler/model/logical_volume.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "lib/base/result.hpp"
+#include "lib/client/volume_service.hpp"
 
 namespace lvmd::reconciler {
 
-// RemoveLV. OK when no configured class has the volume of `object` any more. If lvmd.yaml has moved
-// the class to another volume group since the creation, the volume is searched in all classes, and
-// removed where it is. Unavailable while it is not found and a class cannot be read [R-DELETE-2].
-// An unknown class is an error, because it does not show where the volume is [R-DELETE-3].
-[[nodiscard]] Status remove_everywhere(VolumeService& service, const VolumeName& volume,
-                                       const Key& object);
+// Calls RemoveLV, and succeeds once no configured class has the volume. If the volume is not in its
+// class, for example after a change of lvmd.yaml, removes it from the class that has it. Fails with
+// Unavailable if the volume is not found and some class cannot be listed [R-DELETE-2]. Also fails
+// if lvmd does not know the volume's class [R-DELETE-3].
+[[nodiscard]] Status remove_from_any_class(client::VolumeService& service,
+                                           const client::VolumeName& volume, const Key& object);
 
-// OK when no volume of that name has an owner, so that it is never removed as an orphan.
-// Unavailable while the volume is not found and a class cannot be read [R-DELETE-5].
-[[nodiscard]] Status clear_owner(VolumeService& service, const std::string& volume);
+// Removes the owner tag, if any, so that the volume is never removed as an orphan (a volume without
+// an object). Fails with Unavailable if the volume is not found and some class cannot be listed
+// [R-DELETE-5].
+[[nodiscard]] Status clear_owner(client::VolumeService& service, const std::string& volume);
 
 }  // namespace lvmd::reconciler

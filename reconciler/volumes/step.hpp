@@ -1,5 +1,5 @@
-// What can be done next for an object's volume. One step is one call of lvmd or one write to the
-// store.
+// The steps that reconcile the volume of a LogicalVolume object. A step calls lvmd or the store,
+// which holds the objects (the API server or a directory of manifests).
 #pragma once
 
 #include <cstdint>
@@ -7,26 +7,26 @@
 #include <string_view>
 #include <variant>
 
-#include "lvmd/base/error.hpp"
-#include "reconciler/model/logical_volume.hpp"
-#include "reconciler/model/quantity.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "lib/api/quantity.hpp"
+#include "lib/base/error.hpp"
 
 namespace lvmd::reconciler {
 
-// What failed when a step fails. It decides where the failure is reported.
+// Determines where the reconciler reports the failure of a step.
 enum class FailureDomain : std::uint8_t {
-  kStore,     // nowhere but in the log
-  kVolume,    // status.code and the conditions Ready and Resized
-  kTransfer,  // the condition of the backup or the restore
+  kStore,     // only in the log
+  kVolume,    // in status.code and the conditions Ready and Resized
+  kTransfer,  // in the condition of the backup or the restore
 };
 
 struct StepTraits {
-  // As in the log: "create", "write status".
+  // The name in the log, such as "create" or "write status".
   std::string_view name;
   FailureDomain failure = FailureDomain::kStore;
-  // The step changes nothing: a dry run executes it.
+  // The step changes nothing, so a dry run executes it too.
   bool is_read_only = false;
-  // The step is repeated every few seconds: its success is logged with priority debug.
+  // The step repeats every few seconds, so its success is logged at debug level.
   bool is_periodic = false;
 
   [[nodiscard]] constexpr StepTraits read_only() const {
@@ -47,7 +47,6 @@ constexpr StepTraits transfer_step(std::string_view name) {
   return {.name = name, .failure = FailureDomain::kTransfer};
 }
 
-// The base of steps without arguments: two steps of one kind are equal.
 struct NoArguments {
   friend bool operator==(const NoArguments&, const NoArguments&) = default;
 };
@@ -62,15 +61,15 @@ struct Yield : NoArguments {
   static constexpr StepTraits kTraits = store_step("nothing").read_only();
 };
 
-// Adds finalizer, label and annotations; in the directory store, the record with the volume's name.
+// Adds the finalizer, label and annotations. The directory store writes a state file instead.
 struct AddFinalizer {
   static constexpr StepTraits kTraits = store_step("add finalizer");
-  // Not empty: stores, too, that the volume is restored from the backup of this id [R-ONLINE-2].
+  // The id of the backup that the volume is restored from, or empty [R-ONLINE-2].
   std::string restore_from{};
   friend bool operator==(const AddFinalizer&, const AddFinalizer&) = default;
 };
 
-// GetLVList: is there a volume of the object's name?
+// Calls GetLVList to check whether the object's volume exists.
 struct LookUp : NoArguments {
   static constexpr StepTraits kTraits = volume_step("look up").read_only();
 };
@@ -85,37 +84,36 @@ struct FindSource : NoArguments {
   static constexpr StepTraits kTraits = store_step("find source").read_only();
 };
 
-// A precondition of the next step is not met. Handled as a failed call of lvmd: reported and
-// retried.
-struct Unmet {
+// Reports an unmet precondition. The reconciler retries as it does after a failed call to lvmd.
+struct UnmetPrecondition {
   static constexpr StepTraits kTraits = volume_step("check").read_only();
   Error error;
-  friend bool operator==(const Unmet&, const Unmet&) = default;
+  friend bool operator==(const UnmetPrecondition&, const UnmetPrecondition&) = default;
 };
 
 struct Create {
   static constexpr StepTraits kTraits = volume_step("create");
-  Bytes size;
-  // The id of the restore that fills the volume; empty: none [R-ONLINE-3].
+  Quantity size;
+  // The id of the restore that will fill the volume, or empty [R-ONLINE-3].
   std::string restore{};
   friend bool operator==(const Create&, const Create&) = default;
 };
 
 struct CreateSnapshot {
   static constexpr StepTraits kTraits = volume_step("create snapshot");
-  // The source's name in LVM.
+  // The name of the source LV.
   std::string source;
-  Bytes size;
+  Quantity size;
   friend bool operator==(const CreateSnapshot&, const CreateSnapshot&) = default;
 };
 
 struct Resize {
   static constexpr StepTraits kTraits = volume_step("resize");
-  Bytes size;
+  Quantity size;
   friend bool operator==(const Resize&, const Resize&) = default;
 };
 
-// Makes the decision to remove the volume durable. The removal is then always finished.
+// Persists the decision to remove the volume. From then on, the removal cannot be cancelled.
 struct BeginRemoval : NoArguments {
   static constexpr StepTraits kTraits = store_step("begin removal");
 };
@@ -124,23 +122,23 @@ struct Remove : NoArguments {
   static constexpr StepTraits kTraits = volume_step("remove");
 };
 
-// The opposite of AddFinalizer, after the volume was removed.
+// Reverts AddFinalizer after the volume was removed.
 struct RemoveFinalizer : NoArguments {
   static constexpr StepTraits kTraits = store_step("remove finalizer");
 };
 
-// Removes the owner mark of the volume, so that the volume is never removed as an orphan
-// [R-DELETE-5].
+// Removes the LVM tag that names this reconciler as the owner, so that the reconciler never removes
+// the volume for lack of an object [R-DELETE-5].
 struct ClearOwner : NoArguments {
   static constexpr StepTraits kTraits = volume_step("clear owner");
 };
 
-// Removes the finalizer and leaves the volume in place.
+// Removes the finalizer and keeps the volume.
 struct Abandon : NoArguments {
   static constexpr StepTraits kTraits = store_step("abandon");
 };
 
-// Writes the part of the status that is about the volume. `status.snapshot` is not written.
+// Writes the status fields that describe the volume, but not status.snapshot.
 struct WriteStatus {
   static constexpr StepTraits kTraits = store_step("write status");
   VolumeStatus status;
@@ -148,8 +146,8 @@ struct WriteStatus {
 };
 
 using VolumeStep = std::variant<Nothing, Yield, AddFinalizer, LookUp, FindClasses, FindSource,
-                                Unmet, Create, CreateSnapshot, Resize, BeginRemoval, Remove,
-                                RemoveFinalizer, ClearOwner, Abandon, WriteStatus>;
+                                UnmetPrecondition, Create, CreateSnapshot, Resize, BeginRemoval,
+                                Remove, RemoveFinalizer, ClearOwner, Abandon, WriteStatus>;
 
 template <typename... Kinds>
 [[nodiscard]] const StepTraits& traits_of(const std::variant<Kinds...>& step) {

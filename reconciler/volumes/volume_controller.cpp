@@ -4,31 +4,31 @@
 
 #include <utility>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
 #include "reconciler/volumes/event.hpp"
 #include "reconciler/volumes/removal.hpp"
 
 namespace lvmd::reconciler {
 
-VolumeController::VolumeController(VolumeStore& store, VolumeService& service,
+VolumeController::VolumeController(VolumeStore& store, client::VolumeService& service,
                                    ObjectProgress& progress)
     : store_(store), service_(service), progress_(progress) {
   reset();
 }
 
 void VolumeController::reset() {
-  observed_ = {.renewed = progress_.renewed};
+  observed_ = {.request_changed = progress_.request_changed};
   source_.reset();
 }
 
-VolumeName VolumeController::name() const {
+client::VolumeName VolumeController::name() const {
   const LogicalVolume& object = progress_.seen;
   return {.name = object.uid,
           .device_class = device_class_of(object, observed_.classes.value_or(Classes{}))
                               .value_or(object.spec.device_class)};
 }
 
-void VolumeController::remove_created() {
+void VolumeController::remove_new_volume() {
   if (!std::exchange(created_, false)) return;
   const Status removed = service_.remove(name());
   if (removed)
@@ -41,7 +41,7 @@ void VolumeController::remove_created() {
         to_string(object().key), object().uid, describe(removed.error())));
 }
 
-// The class that was found becomes durable, so that it does not change [R-OBJ-17].
+// The device class is persisted with the finalizer, so that it cannot change later [R-OBJ-17].
 template <>
 Status VolumeController::run(const AddFinalizer& step) {
   LogicalVolume finalized = object();
@@ -55,14 +55,14 @@ Status VolumeController::run(const FindClasses& /*step*/) {
   if (object().spec.vg_name.empty()) return find_default_class();
   ASSIGN_OR_RETURN(const auto found, service_.classes(object().uid));
   observed_.classes.emplace();
-  for (const ClassGroup& entry : found)
+  for (const client::ClassVolumeGroup& entry : found)
     if (entry.volume_group == object().spec.vg_name)
       observed_.classes->push_back({.name = entry.device_class, .has_volume = entry.has_volume});
   return {};
 }
 
-// The class is fixed before the volume is created: two volumes must not result when the default
-// moves to another class [R-CREATE-8].
+// The class is chosen before the volume is created, so that a change of the default class cannot
+// lead to a second volume [R-CREATE-8].
 Status VolumeController::find_default_class() {
   ASSIGN_OR_RETURN(const auto found, service_.default_class());
   observed_.classes.emplace();
@@ -88,7 +88,7 @@ Status VolumeController::run(const FindSource& /*step*/) {
                                     .size = found->status.current_size,
                                     .uid = found->uid,
                                     .spec_name = found->spec.name,
-                                    .is_snapshot = may_have_class(*found),
+                                    .is_snapshot = may_have_snapshot_class(*found),
                                     .snapshot = found->status.snapshot,
                                     .removal_wanted = found->removal_wanted}
                            : Source{};
@@ -97,11 +97,11 @@ Status VolumeController::run(const FindSource& /*step*/) {
 }
 
 template <>
-Status VolumeController::run(const Unmet& step) {
+Status VolumeController::run(const UnmetPrecondition& step) {
   return std::unexpected(step.error);
 }
 
-Status VolumeController::created(const Result<Bytes>& size) {
+Status VolumeController::after_create(const Result<Quantity>& size) {
   RETURN_IF_ERROR(size);
   observed_.size = *size;
   created_ = true;
@@ -110,14 +110,14 @@ Status VolumeController::created(const Result<Bytes>& size) {
 
 template <>
 Status VolumeController::run(const Create& step) {
-  return created(service_.create(name(), object().spec.lvcreate_option_class, step.size,
-                                 store_.owner(), step.restore));
+  return after_create(service_.create(name(), object().spec.lvcreate_option_class, step.size,
+                                      store_.owner(), step.restore));
 }
 
 template <>
 Status VolumeController::run(const CreateSnapshot& step) {
-  return created(service_.create_snapshot(name(), step.source, object().spec.access_type, step.size,
-                                          store_.owner()));
+  return after_create(service_.create_snapshot(name(), step.source, object().spec.access_type,
+                                               step.size, store_.owner()));
 }
 
 template <>
@@ -134,7 +134,7 @@ Status VolumeController::run(const BeginRemoval& /*step*/) {
 // [R-DELETE-2]
 template <>
 Status VolumeController::run(const Remove& /*step*/) {
-  RETURN_IF_ERROR(remove_everywhere(service_, name(), object().key));
+  RETURN_IF_ERROR(remove_from_any_class(service_, name(), object().key));
   observed_.removed = true;
   return {};
 }

@@ -1,44 +1,43 @@
-// Executes the steps of an object's volume.
+// Executes the steps that plan_volume() returns for a LogicalVolume object.
 #pragma once
 
 #include <optional>
 #include <string>
 
-#include "reconciler/lvmd_client/volume_service.hpp"
-#include "reconciler/model/volume_store.hpp"
+#include "lib/client/volume_service.hpp"
+#include "reconciler/stores/stores.hpp"
 #include "reconciler/volumes/object_progress.hpp"
 #include "reconciler/volumes/observed.hpp"
 #include "reconciler/volumes/step.hpp"
 
 namespace lvmd::reconciler {
 
-// For one object and one thread.
+// An instance handles one object and is not thread-safe.
 class VolumeController {
  public:
   // All references must outlive the controller. The object is `progress.seen`.
-  VolumeController(VolumeStore& store, VolumeService& service, ObjectProgress& progress);
+  VolumeController(VolumeStore& store, client::VolumeService& service, ObjectProgress& progress);
 
-  // Calls lvmd or the store, and keeps the result in observed(). Nothing, Yield and WriteStatus do
-  // nothing here.
+  // Calls lvmd or the store and saves the result in observed(). Ignores the steps Nothing, Yield
+  // and WriteStatus.
   [[nodiscard]] Status execute(const VolumeStep& step);
 
   [[nodiscard]] const VolumeObserved& observed() const { return observed_; }
   // The object of spec.source, after FindSource.
   [[nodiscard]] const std::optional<LogicalVolume>& source() const { return source_; }
-  // The volume's name and device class. plan_volume() finds the class before the first call.
-  [[nodiscard]] VolumeName name() const;
+  // The volume's name and device class. plan_volume() finds the class before any step needs it.
+  [[nodiscard]] client::VolumeName name() const;
 
-  // Forgets what was observed: the object has changed.
+  // Clears observed(). Call it when the object has changed.
   void reset();
 
-  // A status that names the volume was written.
+  // Call it after a status with the volumeID was written.
   void status_written() { created_ = false; }
-  // The status shows the result of the current request.
-  void request_answered() { observed_.renewed = false; }
+  // Call it when the status no longer describes an earlier version of the object.
+  void clear_request_changed() { observed_.request_changed = false; }
 
-  // Removes the volume if it was created and no status names it: its object was deleted meanwhile
-  // [R-CREATE-7].
-  void remove_created();
+  // Removes a newly created volume whose object was deleted before the status write [R-CREATE-7].
+  void remove_new_volume();
 
  private:
   template <typename Kind>
@@ -49,14 +48,14 @@ class VolumeController {
 
   [[nodiscard]] LogicalVolume& object() { return progress_.seen; }
   [[nodiscard]] Status find_default_class();
-  [[nodiscard]] Status created(const Result<Bytes>& size);
+  [[nodiscard]] Status after_create(const Result<Quantity>& size);
 
   VolumeStore& store_;
-  VolumeService& service_;
+  client::VolumeService& service_;
   ObjectProgress& progress_;
   VolumeObserved observed_;
   std::optional<LogicalVolume> source_;
-  // A volume was created, and no status names it yet.
+  // This controller created a volume, and the status does not have its volumeID yet.
   bool created_ = false;
 };
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::bench {
 

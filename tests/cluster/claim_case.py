@@ -133,7 +133,7 @@ class ClaimCase(Case):
 
     def assert_removed(self, claim: Claim, handle: str) -> None:
         """Waits until nothing of the claim's volume is left: its objects, its LV, and its mounts
-        and folders on the node."""
+        and directories on the node."""
         self.wait_until_removed(claim)
         search = (
             f"lvs --noheadings --options=lv_name {stage.VOLUME_GROUP} | grep -F {handle}; "

@@ -12,7 +12,7 @@ _FIRST_CALLS = ("NodeStageVolume", "NodeUnpublishVolume")
 
 
 class KillCase(ClaimCase):
-    """lvmd/base/failpoint.hpp has the places where a process can be made to wait."""
+    """lib/base/failpoint.hpp has the places where a process can be made to wait."""
 
     def setUp(self) -> None:
         super().setUp()

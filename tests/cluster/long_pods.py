@@ -55,7 +55,7 @@ class Installed(PodCase):
 
     def check_containers(self, pod: dict[str, Any], names: list[str], folder: str) -> None:
         """The pod has these containers, which are ready. Each has its own namespaces, nothing to
-        write in its root, and no file of the node outside of `folder`."""
+        write in its root, and no file of the node outside of `directory`."""
         statuses = {status["name"]: status for status in pod["status"]["containerStatuses"]}
         self.assertEqual(sorted(statuses), sorted(names))
         for key in ("hostNetwork", "hostPID", "hostIPC"):

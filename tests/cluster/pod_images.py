@@ -20,7 +20,7 @@ def names_in(plane: ControlPlane, folder: Path) -> set[str]:
 
 
 def pack(names: set[str], output: Path) -> None:
-    """Makes an archive of each image in the folder `output`: those of `./dev image` from this build,
+    """Makes an archive of each image in the directory `output`: those of `./dev image` from this build,
     and those of the sidecars from their programs. The last part of an image's name is the name of
     its program."""
     for name in sorted(names):

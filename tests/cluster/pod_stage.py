@@ -39,7 +39,7 @@ _EDITS = {
 class PodStage(Stage):
     """A stage without `reconciler` and `controller`: both are pods. Only snapshot-controller, which
     is not part of the driver, is a process of this host. Everything else is installed by the
-    commands of docs/kubernetes.md, with the manifests in the folder `repository`."""
+    commands of docs/kubernetes.md, with the manifests in the directory `repository`."""
 
     repository: Path
     # Until the definitions of snapshots are there.

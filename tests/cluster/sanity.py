@@ -61,7 +61,7 @@ class Driver:
 
     def test(self, volumes: Volumes, name: str) -> list[junit.Spec]:
         """The results of all tests. The test that runs after ten minutes fails, and the others
-        do not run. The report is `name` in the folder of the logs. Raises AssertionError without a
+        do not run. The report is `name` in the directory of the logs. Raises AssertionError without a
         report."""
         run = f"{FOLDER}/{name}"
         skip = " ".join(f"--ginkgo.skip={shlex.quote(words)}" for words in volumes.skipped)

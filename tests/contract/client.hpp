@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/error.hpp"
 #include "lvmd.pb.h"
-#include "lvmd/base/error.hpp"
 #include "lvmd/v1/mount.pb.h"
 #include "lvmd/v1/owner.pb.h"
 #include "lvmd/v1/transfer.pb.h"

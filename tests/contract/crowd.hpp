@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "lvmd/base/error.hpp"
+#include "lib/base/error.hpp"
 
 namespace lvmd::contract {
 

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "tests/contract/client.hpp"
 
 namespace lvmd::differential {

@@ -27,7 +27,7 @@ def sections() -> dict[str, list[str]]:
 def run_block(plane: ControlPlane, block: str, folder: Path = paths.ROOT,
               **variables: str) -> subprocess.CompletedProcess[str]:
     """Runs a block unchanged as the cluster's administrator, with these variables of the shell, in
-    a folder that has the manifests. The output has both streams."""
+    a directory that has the manifests. The output has both streams."""
     kubectl = plane.kubectl_program
     environment = {**os.environ, "KUBECONFIG": str(plane.kubeconfig),
                    "PATH": f"{kubectl.parent}:{os.environ['PATH']}", **variables}

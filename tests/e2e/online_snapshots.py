@@ -25,7 +25,7 @@ class OnlineSnapshots:
         self._plane = plane
 
     def install(self) -> None:
-        """With the kinds of snapshots, and a storage in a folder of the node."""
+        """With the kinds of snapshots, and a storage in a directory of the node."""
         self._plane.apply(_FIXTURES)
         self.install_component()
         self.install_storage({"provider": "local",

@@ -22,7 +22,7 @@ _DEFINITION: dict[str, Any] = {
 
 
 def apply(plane: ControlPlane, folder: Path, name: str, namespace: str) -> dict[str, Any]:
-    """Applies the kustomization in `folder`. Returns the spec of the PodMonitor `name` in it."""
+    """Applies the kustomization in `directory`. Returns the spec of the PodMonitor `name` in it."""
     plane.kubectl("apply", "--filename=-", input=json.dumps(_DEFINITION))
     plane.kubectl("wait", "--for=condition=Established", "--timeout=60s", f"crd/{_KIND}")
     plane.kubectl("apply", f"--kustomize={folder}")

@@ -178,7 +178,7 @@ class CsiFolders(ClusterCase):
         csi_controller.install(cls.plane)
 
     def kustomized(self, kind: str, folder: Path) -> list[str]:
-        """The documents of that kind that kustomize makes of a folder."""
+        """The documents of that kind that kustomize makes of a directory."""
         return [text for text in kustomize(self.plane, folder)
                 if re.search(rf"(?m)^kind: {kind}$", text)]
 
@@ -222,5 +222,5 @@ class CsiFolders(ClusterCase):
 
 
 def kustomize(plane: ControlPlane, folder: Path) -> list[str]:
-    """The documents that kustomize makes of a folder."""
+    """The documents that kustomize makes of a directory."""
     return plane.kubectl("kustomize", folder).strip().split("\n---\n")

@@ -29,7 +29,7 @@ class CsiMessages(unittest.TestCase):
 
 
 def specification(module: str, version: str) -> csi_messages.Parts:
-    """The messages of the version that the folder `module` of tools/testbed/go pins."""
+    """The messages of the version that the directory `module` of tools/testbed/go pins."""
     folder = module_directory(module, _SPECIFICATION, CACHE / "go")
     if f"@v{version}." not in folder.name:
         raise AssertionError(f"tools/testbed/go/{module} has {folder.name}, not version {version}")

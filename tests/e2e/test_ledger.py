@@ -93,7 +93,7 @@ class Ledger(Case):
         self.eventually("the free one is removed", lambda: free.rpartition("/")[2] not in
                         self.stage.volumes(), self.page)
         self.eventually("the held one was tried", lambda: (
-            f"{held} has no object and stays" in self.stage.reconciler.log()), self.page)
+            f"cannot remove the orphaned volume {held}" in self.stage.reconciler.log()), self.page)
         self.assertIn(held.rpartition("/")[2], self.stage.volumes())
         self.assert_volume(uid, 8 * MIB)
 
@@ -121,7 +121,7 @@ class Ledger(Case):
         self.eventually("the lost one is removed", lambda: lost_uid not in self.stage.volumes(),
                         self.page)
         self.eventually("the other node's is left", lambda: (
-            f"{stay[0]} stays: it belongs to an object of another node" in self.stage.reconciler.log()),
+            f"{stay[0]}: it belongs to an object of another node" in self.stage.reconciler.log()),
             self.page)
         left = self.stage.volumes()
         for path in stay:

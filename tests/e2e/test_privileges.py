@@ -26,7 +26,6 @@ class Privileges(Case):
         self.assertIn(self.shell("getent group lvmd | cut -d: -f3"), process["Groups"].split())
 
     def test_the_kernel_gives_it_no_huge_pages(self) -> None:
-        """[P-RUN-29]"""
         self.assertEqual(self.status()["THP_enabled"], "0")
 
     def test_the_group_lvmd_is_all_that_lets_it_in(self) -> None:

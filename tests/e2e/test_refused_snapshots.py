@@ -101,6 +101,6 @@ class RefusedSnapshots(SnapshotCase):
         copy, copy_uid = self.copy(snapshot)
         self.wait_for_reason(copy, "Ready", "ForeignSnapshot")
         self.assert_no_volume(copy_uid)
-        self.assertNotIn(f"{copy.name}: not settled", self.stage.reconciler.log())
+        self.assertNotIn(f"{copy.name}: reconciliation did not finish", self.stage.reconciler.log())
         self.set_snapshot(snapshot, repository=repository)
         self.wait_for_phase(copy, "Pending")

@@ -14,7 +14,7 @@ from .stage import NODE
 
 class Storages(OnlineCase):
     def apply(self, name: str, path: str = REPOSITORIES, secret: str = SECRET, **spec: Any) -> None:
-        """A storage in a folder of the node. It is removed after the case."""
+        """A storage in a directory of the node. It is removed after the case."""
         manifest = self.online.storage(
             {"provider": "local", "local": {"path": path, "secretName": secret}}, **spec)
         manifest["metadata"]["name"] = name

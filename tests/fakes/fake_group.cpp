@@ -5,8 +5,8 @@
 #include <set>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
-#include "lvmd/model/available.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::fakes {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "internal/worker.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 

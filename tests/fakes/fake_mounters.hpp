@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/ipc/channel.hpp"
 
 namespace lvmd::fakes {

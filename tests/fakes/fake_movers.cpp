@@ -11,7 +11,6 @@
 
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
-#include "lvmd/transfers/record/record_lock.hpp"
 
 namespace lvmd::fakes {
 
@@ -100,7 +99,7 @@ Status FakeMovers::cancel(const transfers::TransferKey& key) {
 
 Status FakeMovers::run(const transfers::TransferKey& key) {
   {
-    const auto lock = transfers::RecordLock::take(directory_, key);
+    const auto lock = transfers::RecordLock::try_lock(directory_, key);
     if (!lock) return std::unexpected(lock.error());
     const pid_t pid = ::fork();
     if (pid < 0) return fail_errno(errno, "fork");

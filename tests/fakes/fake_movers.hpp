@@ -1,5 +1,5 @@
-// The supervisor's side of transfers: real records in a real folder, and an idle process in place
-// of each mover.
+// The supervisor's side of transfers: real records in a real directory, and an idle process in
+// place of each mover.
 #pragma once
 
 #include <sys/types.h>
@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/transfers/record/record.hpp"
 
 namespace lvmd::fakes {
@@ -26,7 +26,7 @@ class FakeMovers {
  public:
   using Reply = std::function<Status(const internal::TransferReply&)>;
 
-  // Creates the folder.
+  // Creates the directory.
   FakeMovers(std::string directory, Reply reply);
   FakeMovers(const FakeMovers&) = delete;
   FakeMovers& operator=(const FakeMovers&) = delete;

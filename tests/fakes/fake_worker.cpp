@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "lvmd/base/clock.hpp"
-#include "lvmd/base/log.hpp"
+#include "lib/base/clock.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/ipc/convert.hpp"
 
 namespace lvmd::fakes {

@@ -13,11 +13,13 @@
 #include <string_view>
 #include <vector>
 
-#include "lvmd/model/csi_options.hpp"
-#include "lvmd/model/kubelet_target.hpp"
+#include "lib/fs_types/mount_options.hpp"
+#include "lvmd/filesystem/paths/kubelet_target.hpp"
 
 using namespace lvmd;
 using namespace lvmd::model;
+using namespace lvmd::fs_types;
+using namespace lvmd::filesystem;
 
 namespace {
 
@@ -35,7 +37,7 @@ void fuzz_path(std::string_view path) {
   const auto target = parse_kubelet_target("target_path", path, root);
   if (target) {
     check_target(path, *target, root);
-    if (path_of(place_of(*target, root)) != path) std::abort();
+    if (path_of(mount_target_of(*target, root)) != path) std::abort();
   } else {
     check_refusal(target.error());
   }
@@ -59,7 +61,7 @@ void fuzz_options(std::string_view text, std::string_view fs_type) {
   const auto options = parse_csi_options(flags, fs_type);
   if (!options) return check_refusal(options.error());
 
-  std::vector<std::string> again = options->place;
+  std::vector<std::string> again = options->per_mount;
   again.insert(again.end(), options->file_system.begin(), options->file_system.end());
   for (const std::string& option : again)
     if (!option.contains("context=\"") &&

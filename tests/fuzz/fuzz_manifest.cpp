@@ -4,8 +4,9 @@
 #include <cstdlib>
 #include <string>
 
-#include "reconciler/directory/manifest.hpp"
+#include "reconciler/stores/directory/manifest.hpp"
 
+using namespace lvmd;
 using namespace lvmd::reconciler;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

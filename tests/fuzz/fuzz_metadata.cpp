@@ -8,9 +8,9 @@
 #include <memory>
 #include <string>
 
-#include "lvmd/metadata/config_tree.hpp"
-#include "lvmd/metadata/group_parser.hpp"
-#include "lvmd/state/assemble.hpp"
+#include "lvmd/lvm/metadata/config_tree.hpp"
+#include "lvmd/lvm/metadata/group_parser.hpp"
+#include "lvmd/lvm/state/vg_reader.hpp"
 
 using namespace lvmd::metadata;
 using namespace lvmd::state;

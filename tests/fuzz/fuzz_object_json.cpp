@@ -6,11 +6,12 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
-#include "reconciler/kube/kube_api.hpp"
-#include "reconciler/kube/object_json.hpp"
-#include "reconciler/kube/patch_json.hpp"
-#include "reconciler/kube/watch_event.hpp"
+#include "lib/kube/kube_api.hpp"
+#include "lib/kube/object_json.hpp"
+#include "lib/kube/watch_event.hpp"
+#include "reconciler/stores/kube/patch_json.hpp"
 
+using namespace lvmd;
 using namespace lvmd::reconciler;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -18,8 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto object = kube::parse_object(Group::kTopolvm, text)) {
     if (object->key.name.empty() || object->uid.empty()) std::abort();
     for (const auto& patch :
-         {kube::finalizer_patch(*object), kube::finalizer_removal_patch(*object),
-          kube::status_patch(*object, object->status)})
+         {kube_store::finalizer_patch(*object), kube_store::finalizer_removal_patch(*object),
+          kube_store::status_patch(*object, object->status)})
       if (!nlohmann::json::accept(patch)) std::abort();
   }
   static_cast<void>(kube::parse_list(text));

@@ -4,9 +4,9 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "reconciler/model/quantity.hpp"
+#include "lib/api/quantity.hpp"
 
-using namespace lvmd::reconciler;
+using namespace lvmd;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text{reinterpret_cast<const char*>(data), size};

@@ -4,8 +4,9 @@
 #include <cstdlib>
 #include <string>
 
-#include "reconciler/directory/record.hpp"
+#include "reconciler/stores/directory/record.hpp"
 
+using namespace lvmd;
 using namespace lvmd::reconciler;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

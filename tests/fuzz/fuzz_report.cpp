@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "lvmd/report/report_reader.hpp"
+#include "lvmd/lvm/report/report_reader.hpp"
 
 using namespace lvmd;
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "lvmd/devmapper/target_status.hpp"
+#include "lvmd/lvm/devmapper/target_status.hpp"
 
 using namespace lvmd;
 

@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "reconciler/kube/line_splitter.hpp"
-#include "reconciler/kube/watch_event.hpp"
+#include "lib/kube/reflector.hpp"
+#include "lib/kube/watch_event.hpp"
 
-using namespace lvmd::reconciler;
+using namespace lvmd;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;

@@ -1,18 +1,18 @@
 # libFuzzer's programs: clang only, and everything that they use is built for it, too
 # (`./dev test --suite fuzz`).
 fuzz_deps = {
-  'quantity': [reconciler_model_dep],
-  'object_json': [reconciler_kube_dep, json_dep],
-  'watch': [reconciler_kube_dep],
-  'manifest': [reconciler_directory_dep],
-  'record': [reconciler_directory_dep],
+  'quantity': [api_dep],
+  'object_json': [kube_dep, json_dep],
+  'watch': [kube_dep],
+  'manifest': [directory_store_dep],
+  'record': [directory_store_dep],
   'lvmd_yaml': [config_dep],
   'metadata': [state_dep, libdevmapper_dep],
   'request': [volume_service_dep, mount_service_dep, transfer_service_dep],
   'frame': [ipc_dep],
   'target_status': [devmapper_dep],
   'report': [report_dep],
-  'kubelet_target': [model_dep],
+  'kubelet_target': [paths_dep],
   'restic_output': [mover_dep],
 }
 foreach name, deps : fuzz_deps

@@ -22,33 +22,33 @@ _USES = re.compile(r"dependencies:\s*(\[[^\]]*\][^,)]*|[^,)]+)")
 class Build:
     """The declarations of the meson.build files of a tree, by the names of variables."""
 
-    folders: dict[str, set[str]] = field(default_factory=dict)
-    """The `dependencies:` of all targets of a folder."""
+    directories: dict[str, set[str]] = field(default_factory=dict)
+    """The `dependencies:` of all targets of a directory."""
     owners: dict[str, str] = field(default_factory=dict)
-    """The folder that declares a dependency."""
+    """The directory that declares a dependency."""
     brings: dict[str, set[str]] = field(default_factory=dict)
     """The parts of a dependency, or of a list of dependencies."""
 
-    def reached(self, folder: str) -> set[str]:
-        """The folders and libraries that the targets of a folder link, directly or not."""
+    def reached(self, directory: str) -> set[str]:
+        """The directories and libraries that the targets of a directory link, directly or not."""
         seen: set[str] = set()
-        todo = set(self.folders[folder])
+        todo = set(self.directories[directory])
         while todo:
             variable = todo.pop()
             seen.add(variable)
             todo |= self.brings.get(variable, set()) - seen
-        return ({self.owners[name] for name in seen if name in self.owners} - {folder}
+        return ({self.owners[name] for name in seen if name in self.owners} - {directory}
                 | {_LIBRARIES[name] for name in seen if name in _LIBRARIES})
 
 
 def read(texts: dict[str, str]) -> Build:
-    """Reads the text of the meson.build of each folder."""
+    """Reads the text of the meson.build of each directory."""
     build = Build()
-    for folder, text in texts.items():
+    for directory, text in texts.items():
         text = re.sub(r"#.*", "", text)
-        build.folders[folder] = _used(text)
+        build.directories[directory] = _used(text)
         for name, block in _DECLARED.findall(text):
-            build.owners[name] = folder
+            build.owners[name] = directory
             build.brings[name] = _used(block)
         for name, value in _LIST.findall(text):
             build.brings.setdefault(name, set()).update(_variables(value))
@@ -57,9 +57,9 @@ def read(texts: dict[str, str]) -> Build:
 
 def findings(table: Table, build: Build) -> list[str]:
     known = table.modules.keys() | _LIBRARIES.values()
-    return [f"{folder}/meson.build links {name}: the table does not let it use that"
-            for folder in table.modules if folder in build.folders
-            for name in sorted(build.reached(folder) & known - table.reached(folder))]
+    return [f"{directory}/meson.build links {name}: the table does not let it use that"
+            for directory in table.modules if directory in build.directories
+            for name in sorted(build.reached(directory) & known - table.reached(directory))]
 
 
 def meson_files(root: Path, files: list[Path]) -> dict[str, str]:

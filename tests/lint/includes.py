@@ -9,11 +9,8 @@ from pathlib import Path
 from . import libraries
 from .modules import Module, Table
 
-_INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.MULTILINE)
-# A host plugs these modules together. It may include only one header of each.
-HOSTS = ("lvmd/server", "lvmd/supervisor")
-PLUGGED = ("lvmd/volumes", "lvmd/mounts", "lvmd/transfers")
-_OURS = ("lvmd/", "csi/", "reconciler/", "tests/")
+INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.MULTILINE)
+_OURS = ("lib/", "lvmd/", "reconciler/", "csi_controller/", "tests/")
 
 
 def violations(table: Table, root: Path, files: Iterable[Path]) -> list[str]:
@@ -25,11 +22,11 @@ def violations(table: Table, root: Path, files: Iterable[Path]) -> list[str]:
         if module is None:
             continue
         text = (root / file).read_text(encoding="utf-8")
-        for match in _INCLUDE.finditer(text):
+        for match in INCLUDE.finditer(text):
             reason = _forbidden(table, module, match[1])
             if reason:
                 line = text.count("\n", 0, match.start(1)) + 1
-                found.append(f"{file}:{line}: {module.folder} includes {match[1]}: {reason}")
+                found.append(f"{file}:{line}: {module.directory} includes {match[1]}: {reason}")
     return found
 
 
@@ -39,8 +36,8 @@ def _forbidden(table: Table, module: Module, header: str) -> str:
         other = table.module_of(Path(header))
         if other is None:
             return "that is in no module of the table"
-        if other is not module and other.folder not in module.modules:
-            return f"the table does not let it use {other.folder}"
+        if other is not module and other.directory not in module.modules:
+            return f"the table does not let it use {other.directory}"
         return ""
     library = libraries.of_header(header)
     if library is None:
@@ -48,25 +45,3 @@ def _forbidden(table: Table, module: Module, header: str) -> str:
     if library and library not in module.libraries:
         return f"the table does not let it use {library}"
     return ""
-
-
-def host_violations(root: Path, files: Iterable[Path]) -> list[str]:
-    """Of each module that is plugged into it, a host includes only `module.hpp`, in one file. The
-    rule applies to a folder of PLUGGED that has a module.hpp."""
-    files = list(files)
-    plugged = tuple(f"{folder}/" for folder in PLUGGED if any(
-        file.name == "module.hpp" and str(file).startswith(f"{folder}/") for file in files))
-    found = []
-    for host in HOSTS:
-        users = set()
-        for file in (file for file in files if str(file).startswith(f"{host}/")):
-            for header in _INCLUDE.findall((root / file).read_text(encoding="utf-8")):
-                if not header.startswith(plugged or ("//",)):
-                    continue
-                users.add(str(file))
-                if Path(header).name != "module.hpp":
-                    found.append(f"{file} includes {header}: {host} may include only its module.hpp")
-        if len(users) > 1:
-            found.append(f"{host}: more than one file includes plugged modules: "
-                         f"{', '.join(sorted(users))}")
-    return found

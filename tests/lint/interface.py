@@ -2,7 +2,7 @@
 
 A line of the list names one of these: a call, a field or enum value of the protocols, a flag of
 lvmd, lvmd-reconciler or csi-controller, a field of a CRD, a metric or a label of metrics, a key of
-lvmd.yaml, a rule. Names may be added, but not removed.
+lvmd.yaml. Names may be added, but not removed.
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from . import protos, rules
+from . import protos
 from .tree import CPP, ROOT, files
 
 LIST = ROOT / "tests/lint/interface.txt"
-_PROGRAMS = {"lvmd": "lvmd", "reconciler": "lvmd-reconciler", "csi": "csi-controller"}
+_PROGRAMS = {"lvmd": "lvmd", "reconciler": "lvmd-reconciler", "csi_controller": "csi-controller"}
 _METRIC = r'"((?:lvmd|topolvm|controller_runtime)_[a-z_]+)"'
 _FLAG = re.compile(r'(?:add_subcommand\(\s*"|"(?=--\w))([\w-]+)"')
 _LABEL = re.compile(r'\.name = "([a-z_]+)", \.value|\{\{?"([a-z_]+)", |(\w+)=\\"')
@@ -26,7 +26,7 @@ _YAML_KEY = re.compile(
 
 def read(root: Path = ROOT) -> set[str]:
     tree = files(root)
-    found = set(_rules(root))
+    found: set[str] = set()
     for file in tree:
         if file.suffix == ".proto" and file.parts[0] == "protos":
             found |= set(_protos((root / file).read_text(encoding="utf-8")))
@@ -60,10 +60,6 @@ def accept() -> None:
 
 def _recorded() -> list[str]:
     return LIST.read_text(encoding="utf-8").splitlines() if LIST.exists() else []
-
-
-def _rules(root: Path) -> Iterator[str]:
-    return (f"rule {rule.id}" for rule in rules.read(root) if rule.in_force)
 
 
 def _protos(text: str) -> Iterator[str]:

@@ -9,36 +9,36 @@ from pathlib import Path
 from . import libraries
 from .modules import Table
 
-
-_APPS = {"lvmd-reconciler": "reconciler/app", "csi-controller": "csi/app"}
-
-
-def module_of_program(table: Table, name: str) -> str | None:
-    """`lvmd` is the supervisor, `lvmd-reconciler` is reconciler/app, `csi-controller` is csi/app;
-    `lvmd-worker` is the module below lvmd/ whose folder is called worker; a hyphen is an underscore in
-    the folder's name."""
-    if name in _APPS:
-        return _APPS[name]
-    last = "supervisor" if name == "lvmd" else name.removeprefix("lvmd-").replace("-", "_")
-    return next((folder for folder in table.modules
-                 if folder.startswith("lvmd/") and folder.endswith(f"/{last}")), None)
+# The modules that each program consists of.
+_MODULES = {
+    "lvmd": ("lvmd/volumes/launcher", "lvmd/mounts/launcher", "lvmd/transfers/launcher"),
+    "lvmd-server": ("lvmd/server", "lvmd/csi_node", "lvmd/transfers/service"),
+    "lvmd-health": ("lib/client",),
+    "lvmd-worker": ("lvmd/volumes/worker",),
+    "lvmd-observer": ("lvmd/volumes/observer",),
+    "lvmd-mounter": ("lvmd/mounts/mounter",),
+    "lvmd-release-staging": ("lvmd/mounts/mounter",),
+    "lvmd-mover": ("lvmd/transfers/mover",),
+    "lvmd-reconciler": ("reconciler/app",),
+    "csi-controller": ("csi_controller/app",),
+}
 
 
 def programs(tree: Path) -> list[Path]:
     """The installed programs of the project, without those of the tests."""
-    folders = (tree / "usr/bin", tree / "usr/sbin", tree / "usr/lib/lvmd")
+    directories = (tree / "usr/bin", tree / "usr/sbin", tree / "usr/lib/lvmd")
     return sorted(
-        path for folder in folders if folder.is_dir() for path in folder.iterdir()
+        path for directory in directories if directory.is_dir() for path in directory.iterdir()
         if path.is_file() and path.read_bytes()[:4] == b"\x7fELF"
     )
 
 
 def violations(table: Table, program: Path) -> list[str]:
     """One line for each shared object that the program itself needs and its module may not use."""
-    folder = module_of_program(table, program.name)
-    if folder is None:
+    own = [name for name in _MODULES.get(program.name, ()) if name in table.modules]
+    if not own:
         return [f"{program.name}: the table has no module of it"]
-    allowed = table.modules[folder].libraries | table.reached(folder)
+    allowed = set().union(*map(table.reached, own))
     found = []
     for soname in needed(program):
         library = libraries.of_object(soname)
@@ -46,7 +46,7 @@ def violations(table: Table, program: Path) -> list[str]:
             found.append(f"{program.name} links {soname}: not in tests/lint/libraries.py")
         elif library and library not in allowed:
             found.append(f"{program.name} links {soname}: "
-                         f"the table does not let {folder} use {library}")
+                         f"the table does not let {' or '.join(own)} use {library}")
     return found
 
 

@@ -1,6 +1,6 @@
 """The table of modules in docs/modules.md, which lists what each module may use.
 
-Its header is `| module | may use | …`. The first cell names a module by its folder, in backticks.
+Its header is `| module | may use | …`. The first cell names a module by its directory, in backticks.
 The second lists modules (in backticks) and libraries, separated by commas. The standard library,
 libc and the kernel's headers are not listed.
 """
@@ -21,7 +21,7 @@ class TableError(Exception):
 
 @dataclass(frozen=True)
 class Module:
-    folder: str
+    directory: str
     modules: frozenset[str]
     libraries: frozenset[str]
 
@@ -31,16 +31,16 @@ class Table:
     modules: dict[str, Module]
 
     def module_of(self, file: PurePath) -> Module | None:
-        """The module of a file: the deepest folder above the file that is in the table."""
-        for folder in file.parents:
-            if str(folder) in self.modules:
-                return self.modules[str(folder)]
+        """The module of a file: the deepest directory above the file that is in the table."""
+        for directory in file.parents:
+            if str(directory) in self.modules:
+                return self.modules[str(directory)]
         return None
 
-    def reached(self, folder: str) -> set[str]:
+    def reached(self, directory: str) -> set[str]:
         """The modules and libraries that a module may use, directly or through another module."""
         found: set[str] = set()
-        todo = [folder]
+        todo = [directory]
         while todo:
             module = self.modules[todo.pop()]
             todo += module.modules - found
@@ -56,22 +56,22 @@ def parse(text: str) -> Table:
     rows = list(_rows(text))
     if not rows:
         raise TableError("no table with the header `| module | may use |`")
-    folders = {_folder(cells[0]) for cells in rows}
+    directories = {_directory(cells[0]) for cells in rows}
     modules = {}
     for cells in rows:
-        folder = _folder(cells[0])
-        if folder in modules:
-            raise TableError(f"module {folder} has two rows")
+        directory = _directory(cells[0])
+        if directory in modules:
+            raise TableError(f"module {directory} has two rows")
         words = [word.strip() for word in cells[1].split(",") if word.strip()]
         used = {word.strip("`") for word in words if word.startswith("`")}
         linked = {word for word in words if not word.startswith("`")}
-        for name in used - folders:
-            raise TableError(f"module {folder} may use {name}, which has no row")
+        for name in used - directories:
+            raise TableError(f"module {directory} may use {name}, which has no row")
         for name in linked:
             if libraries.by_name(name) is None:
-                raise TableError(f"module {folder} may use {name}, which tests/lint/libraries.py "
+                raise TableError(f"module {directory} may use {name}, which tests/lint/libraries.py "
                                  "does not have")
-        modules[folder] = Module(folder, frozenset(used), frozenset(linked))
+        modules[directory] = Module(directory, frozenset(used), frozenset(linked))
     return Table(modules)
 
 
@@ -87,8 +87,8 @@ def _rows(text: str) -> Iterable[list[str]]:
             yield cells
 
 
-def _folder(cell: str) -> str:
+def _directory(cell: str) -> str:
     match = re.fullmatch(r"`([\w/]+)`", cell)
     if match is None:
-        raise TableError(f"'{cell}' is not a module: write its folder in backticks")
+        raise TableError(f"'{cell}' is not a module: write its directory in backticks")
     return match[1]

@@ -22,6 +22,12 @@ class Rule:
     text: str
     in_force: bool
 
+    @property
+    def sentences(self) -> int:
+        """The number of sentences. Code and quotations end none."""
+        plain = re.sub(r'`[^`]*`|"[^"]*"', "x", self.text)
+        return len(re.split(r"[.?!] +(?=\S)", plain.strip()))
+
 
 def read(root: Path = ROOT) -> list[Rule]:
     """All rules, in the order of the documents, beginning with those of the .proto file."""

@@ -29,6 +29,10 @@ class Evidence(Check):
         found = evidence.findings(rules.read(), evidence.citations())
         self.assert_none(found, "a case cites a rule in brackets, see tests/lint/evidence.py")
 
+    def test_a_rule_has_at_most_three_sentences(self) -> None:
+        self.assertEqual([rule.sentences for rule in RULES], [1, 1, 2, 1])
+        self.assert_none([rule.id for rule in rules.read() if rule.sentences > 3])
+
     def test_figures_that_show_a_rule_exist(self) -> None:
         self.assert_none(evidence.unknown_figures())
 

@@ -16,7 +16,7 @@ class Interface(Check):
     def test_each_kind_is_read(self) -> None:
         kinds = {line.split()[0] for line in interface.read()}
         self.assertEqual(kinds, {"call", "crd", "enum", "field", "flag", "lvmd.yaml", "metric",
-                                 "metric-label", "rule"})
+                                 "metric-label"})
 
 
 class Readers(Check):

@@ -3,19 +3,19 @@
 import tempfile
 from pathlib import Path
 
-from . import dependencies, includes, modules
+from . import cycles, dependencies, includes, modules
 from .check import Check
 from .tree import CPP, ROOT, files
 
 DOCUMENT = ROOT / "docs" / "modules.md"
 SOURCES = [file for file in files() if file.suffix in CPP]
-MODULE_ROOTS = ("lvmd", "csi", "reconciler")
+MODULE_ROOTS = ("lib", "lvmd", "reconciler", "csi_controller")
 
 SMALL_TABLE = """
 | module | may use | why |
 |---|---|---|
-| `lvmd/base` | fmt | |
-| `lvmd/model` | `lvmd/base` | |
+| `lib/base` | fmt | |
+| `lvmd/model` | `lib/base` | |
 | `lvmd/server` | `lvmd/model`, gRPC | |
 """
 
@@ -23,48 +23,49 @@ SMALL_TABLE = """
 class Modules(Check):
     def test_the_tree_has_the_modules_of_the_table_and_no_other(self) -> None:
         table = modules.read(DOCUMENT)
-        found = {str(file.parent) for file in SOURCES if file.parts[0] in MODULE_ROOTS}
-        self.assert_none(sorted(found - set(table.modules)), "these folders have no row in the table")
-        self.assert_none(sorted(set(table.modules) - found), "these modules have no source file")
+        sources = [file for file in SOURCES if file.parts[0] in MODULE_ROOTS]
+        self.assert_none([str(file) for file in sources if table.module_of(file) is None],
+                         "these files are in no module of the table")
+        self.assert_none(sorted(set(table.modules) - {str(file.parent) for file in sources}),
+                         "these modules have no source file")
 
     def test_no_module_includes_what_it_may_not(self) -> None:
         found = includes.violations(modules.read(DOCUMENT), ROOT, SOURCES)
         self.assert_none(found)
 
-    def test_a_host_knows_plugged_modules_by_one_header_in_one_file(self) -> None:
-        self.assert_none(includes.host_violations(ROOT, SOURCES))
+    def test_directories_form_no_cycle(self) -> None:
+        self.assert_none(cycles.find(cycles.uses(ROOT, files())))
+
+    def test_no_program_uses_another(self) -> None:
+        self.assert_none([f"{module.directory} may use {used}"
+                          for module in modules.read(DOCUMENT).modules.values()
+                          for used in module.modules
+                          if used.split("/")[0] not in ("lib", module.directory.split("/")[0])])
 
     def test_no_module_links_what_it_may_not(self) -> None:
         build = dependencies.read(dependencies.meson_files(ROOT, files()))
         self.assert_none(dependencies.findings(modules.read(DOCUMENT), build))
 
 
-class Hosts(Check):
-    """The rule for hosts, on small trees."""
+class Cycles(Check):
+    """The check of cycles, on small trees."""
 
-    PLUGGED = {"lvmd/mounts/module.hpp": "", "lvmd/mounts/table/mounts.hpp": ""}
-
-    def found(self, **files: str) -> list[str]:
-        sources = self.PLUGGED | {f"lvmd/server/{name}.cpp": f'#include "{header}"\n'
-                                  for name, header in files.items()}
-        with tempfile.TemporaryDirectory() as folder:
+    def found(self, sources: dict[str, str]) -> list[str]:
+        with tempfile.TemporaryDirectory() as directory:
             for name, text in sources.items():
-                (Path(folder) / name).parent.mkdir(parents=True, exist_ok=True)
-                (Path(folder) / name).write_text(text, encoding="utf-8")
-            return includes.host_violations(Path(folder), [Path(name) for name in sources])
+                (Path(directory) / name).parent.mkdir(parents=True, exist_ok=True)
+                (Path(directory) / name).write_text(text, encoding="utf-8")
+            return sorted(cycles.find(cycles.uses(Path(directory), [Path(name) for name in sources])))
 
-    def test_one_file_may_include_the_header(self) -> None:
-        self.assertEqual(self.found(a="lvmd/mounts/module.hpp", b="lvmd/volumes/x.hpp"), [])
+    def test_a_cycle_through_different_subdirectories_is_found(self) -> None:
+        sources = {"a/x/1.hpp": '#include "b/2.hpp"', "b/2.hpp": "", "a/y/3.hpp": ""}
+        self.assertEqual(self.found(sources), [])
+        self.assertEqual(self.found(sources | {"b/4.cpp": '#include "a/y/3.hpp"'}),
+                         ["a/x/1.hpp uses b/2.hpp", "b/4.cpp uses a/y/3.hpp"])
 
-    def test_another_header_is_found(self) -> None:
-        self.assertEqual(self.found(a="lvmd/mounts/table/mounts.hpp"),
-                         ["lvmd/server/a.cpp includes lvmd/mounts/table/mounts.hpp: "
-                          "lvmd/server may include only its module.hpp"])
-
-    def test_a_second_file_is_found(self) -> None:
-        self.assertEqual(self.found(a="lvmd/mounts/module.hpp", b="lvmd/mounts/module.hpp"),
-                         ["lvmd/server: more than one file includes plugged modules: "
-                          "lvmd/server/a.cpp, lvmd/server/b.cpp"])
+    def test_a_cycle_of_a_package_and_its_parent_is_found(self) -> None:
+        self.assertEqual(self.found({"a/one.py": "import a.b.two", "a/b/two.py": "from .. import one"}),
+                         ["a/b/two.py uses a/one.py", "a/one.py uses a/b/two.py"])
 
 
 class ForbiddenDependencies(Check):
@@ -73,7 +74,7 @@ class ForbiddenDependencies(Check):
     BASE = "base_dep = declare_dependency(link_with: base, dependencies: fmt_dep)\n"
 
     def found(self, text: str) -> list[str]:
-        build = dependencies.read({"lvmd/base": self.BASE, "lvmd/model": text})
+        build = dependencies.read({"lib/base": self.BASE, "lvmd/model": text})
         return dependencies.findings(modules.parse(SMALL_TABLE), build)
 
     def test_what_the_table_allows_is_let_through(self) -> None:
@@ -90,11 +91,11 @@ class ForbiddenIncludes(Check):
     """The check itself, on small trees: it must find forbidden includes."""
 
     def found(self, file: str, text: str) -> list[str]:
-        with tempfile.TemporaryDirectory() as folder:
-            path = Path(folder) / file
+        with tempfile.TemporaryDirectory() as directory:
+            path = Path(directory) / file
             path.parent.mkdir(parents=True)
             path.write_text(text, encoding="utf-8")
-            return includes.violations(modules.parse(SMALL_TABLE), Path(folder), [Path(file)])
+            return includes.violations(modules.parse(SMALL_TABLE), Path(directory), [Path(file)])
 
     def test_allowed_includes_are_let_through(self) -> None:
         text = '#include <vector>\n#include <sys/stat.h>\n#include <grpcpp/grpcpp.h>\n' \
@@ -118,14 +119,14 @@ class ForbiddenIncludes(Check):
                                  "the table does not let it use protobuf"])
 
     def test_a_header_of_no_known_library_is_found(self) -> None:
-        self.assertEqual(len(self.found("lvmd/base/a.cpp", "#  include <boost/asio.hpp>\n")), 1)
-        self.assertEqual(len(self.found("lvmd/base/a.cpp", '#include "result.hpp"\n')), 1)
+        self.assertEqual(len(self.found("lib/base/a.cpp", "#  include <boost/asio.hpp>\n")), 1)
+        self.assertEqual(len(self.found("lib/base/a.cpp", '#include "result.hpp"\n')), 1)
 
 
 class Tables(Check):
     def test_what_may_be_linked_includes_what_used_modules_link(self) -> None:
         self.assertEqual(modules.parse(SMALL_TABLE).reached("lvmd/server"),
-                         {"lvmd/base", "lvmd/model", "gRPC", "fmt"})
+                         {"lib/base", "lvmd/model", "gRPC", "fmt"})
 
     def test_a_row_that_means_nothing_is_refused(self) -> None:
         for row in ("| base | fmt |", "| `lvmd/x` | `lvmd/nowhere` |", "| `lvmd/x` | boost |"):

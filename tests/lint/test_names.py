@@ -17,7 +17,7 @@ OF_ONE_MACHINE = {
 
 
 class Names(Check):
-    def test_no_file_or_folder_has_a_name_that_says_nothing(self) -> None:
+    def test_no_file_or_directory_has_a_name_that_says_nothing(self) -> None:
         wrong = [str(file) for file in files()
                  if EMPTY_NAMES & set(re.split(r"[._/-]", str(file).lower()))]
         self.assert_none(wrong)

@@ -5,7 +5,7 @@ import re
 from .check import Check
 from .tree import ROOT
 
-CODE = ROOT / "lvmd/base/reason.hpp"
+CODE = ROOT / "lib/base/reason.hpp"
 PROTOCOL = ROOT / "docs/protocol.md"
 
 

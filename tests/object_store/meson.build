@@ -6,11 +6,11 @@ store_contract = static_library(
   cpp_args: test_args,
   cpp_pch: catch_pch,
   override_options: test_options,
-  dependencies: [csi_controller_dep, catch_runner_dep],
+  dependencies: [controller_service_dep, catch_runner_dep],
 )
 store_contract_dep = declare_dependency(
   link_with: store_contract,
-  dependencies: [csi_controller_dep, catch_runner_dep],
+  dependencies: [controller_service_dep, catch_runner_dep],
 )
 executable(
   'object-store-tests',
@@ -21,5 +21,5 @@ executable(
   cpp_args: test_args,
   cpp_pch: catch_pch,
   override_options: test_options,
-  dependencies: [csi_kube_dep, store_contract_dep],
+  dependencies: [controller_kube_dep, store_contract_dep],
 )

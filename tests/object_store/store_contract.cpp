@@ -9,8 +9,8 @@
 namespace lvmd::controller::test {
 namespace {
 
-using reconciler::Bytes;
-using reconciler::LogicalVolume;
+using api::LogicalVolume;
+using api::Quantity;
 
 NewObject new_object(const std::string& name) {
   return {.key = {.name = name},
@@ -60,22 +60,22 @@ void check_creation(ObjectStore& store) {
   const auto all = store.list();
   REQUIRE(all);
   CHECK(std::ranges::any_of(*all, [&](const auto& one) { return one.uid == created.uid; }));
-  CHECK(code_of(store.remove(created, Removal::kAlways)) == "OK");
+  CHECK(code_of(store.remove(created, DeleteMode::kAlways)) == "OK");
 }
 
 void check_growth(ObjectStore& store, const OtherWriters& others) {
   const std::string name = "contract-growth";
   const LogicalVolume created = create(store, name);
-  const auto grown = store.set_size(created, Bytes{2LL << 30}, "2026-01-31T12:00:00Z");
+  const auto grown = store.set_size(created, Quantity{2LL << 30}, "2026-01-31T12:00:00Z");
   REQUIRE(grown);
   CHECK(grown->spec.size == "2Gi");
   CHECK(grown->generation == 2);
   CHECK(grown->annotations.at("topolvm.io/resize-requested-at") == "2026-01-31T12:00:00Z");
   CHECK(grown->annotations.at("lvmd.io/source-volume") == "handle");
   CHECK(grown->spec.node_name == kContractNode);
-  CHECK(code_of(store.set_size(created, Bytes{3LL << 30}, "later")) == "ABORTED");
+  CHECK(code_of(store.set_size(created, Quantity{3LL << 30}, "later")) == "ABORTED");
   // The same size again is a new request, but no new generation.
-  const auto again = store.set_size(*grown, Bytes{2LL << 30}, "2026-01-31T13:00:00Z");
+  const auto again = store.set_size(*grown, Quantity{2LL << 30}, "2026-01-31T13:00:00Z");
   REQUIRE(again);
   CHECK(again->generation == 2);
   CHECK(again->resource_version != grown->resource_version);
@@ -83,30 +83,30 @@ void check_growth(ObjectStore& store, const OtherWriters& others) {
   others.set_handle(name, "handle");
   CHECK(store.read(name)->generation == 2);
   CHECK(store.read(name)->status.volume_id == "handle");
-  CHECK(code_of(store.remove(created, Removal::kAlways)) == "OK");
-  CHECK(code_of(store.set_size(*again, Bytes{4LL << 30}, "later")) == "NOT_FOUND");
+  CHECK(code_of(store.remove(created, DeleteMode::kAlways)) == "OK");
+  CHECK(code_of(store.set_size(*again, Quantity{4LL << 30}, "later")) == "NOT_FOUND");
 }
 
 void check_removal(ObjectStore& store, const OtherWriters& others) {
   const std::string name = "contract-removal";
   const LogicalVolume created = create(store, name);
   others.set_handle(name, "handle");
-  CHECK(code_of(store.remove(created, Removal::kIfUnchanged)) == "ABORTED");
+  CHECK(code_of(store.remove(created, DeleteMode::kIfUnchanged)) == "ABORTED");
   LogicalVolume other = created;
   other.uid = "00000000-0000-4000-8000-000000000000";
-  CHECK(code_of(store.remove(other, Removal::kAlways)) == "ABORTED");
+  CHECK(code_of(store.remove(other, DeleteMode::kAlways)) == "ABORTED");
   CHECK(store.read(name));
   const auto current = store.read(name);
-  const auto gone = store.remove(*current, Removal::kIfUnchanged);
+  const auto gone = store.remove(*current, DeleteMode::kIfUnchanged);
   REQUIRE(gone);
   CHECK_FALSE(*gone);
   CHECK(code_of(store.read(name)) == "NOT_FOUND");
-  CHECK(code_of(store.remove(*current, Removal::kAlways)) == "NOT_FOUND");
+  CHECK(code_of(store.remove(*current, DeleteMode::kAlways)) == "NOT_FOUND");
 
   const LogicalVolume second = create(store, name);
   CHECK(second.uid != created.uid);
   others.hold(name);
-  const auto held = store.remove(second, Removal::kAlways);
+  const auto held = store.remove(second, DeleteMode::kAlways);
   REQUIRE(held);
   REQUIRE(*held);
   CHECK((*held)->uid == second.uid);
@@ -122,19 +122,21 @@ void check_reports(ObjectStore& store, const OtherWriters& others) {
   const std::string name = "contract-reports";
   Subscription reports = store.subscribe(name);
   const LogicalVolume created = create(store, name);
-  CHECK(sees(reports, [&](const Report& report) { return report && report->uid == created.uid; }));
-  CHECK(store.seen().get(name)->uid == created.uid);
+  CHECK(sees(reports,
+             [&](const ObjectOrDeleted& report) { return report && report->uid == created.uid; }));
+  CHECK(store.cache().get(name)->uid == created.uid);
   others.hold(name);
   others.set_handle(name, "contract-handle");
-  CHECK(sees(reports, [](const Report& report) {
+  CHECK(sees(reports, [](const ObjectOrDeleted& report) {
     return report && report->status.volume_id == "contract-handle";
   }));
-  CHECK(store.seen().with_handle("contract-handle").size() == 1);
-  CHECK(code_of(store.remove(created, Removal::kAlways)) == "OK");
-  CHECK(sees(reports, [](const Report& report) { return report && report->removal_wanted; }));
+  CHECK(store.cache().with_handle("contract-handle").size() == 1);
+  CHECK(code_of(store.remove(created, DeleteMode::kAlways)) == "OK");
+  CHECK(sees(reports,
+             [](const ObjectOrDeleted& report) { return report && report->removal_wanted; }));
   others.release(name);
-  CHECK(sees(reports, [](const Report& report) { return !report; }));
-  CHECK_FALSE(store.seen().get(name));
+  CHECK(sees(reports, [](const ObjectOrDeleted& report) { return !report; }));
+  CHECK_FALSE(store.cache().get(name));
 }
 
 }  // namespace lvmd::controller::test

@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "csi/controller/object_store.hpp"
+#include "csi_controller/service/object_store.hpp"
 
 namespace lvmd::controller::test {
 

@@ -8,17 +8,17 @@
 #include <string>
 #include <thread>
 
-#include "csi/kube/kube_object_store.hpp"
-#include "reconciler/kube/http_client.hpp"
-#include "reconciler/kube/kube_api.hpp"
-#include "reconciler/kube/kubeconfig.hpp"
+#include "csi_controller/kube/kube_object_store.hpp"
+#include "lib/kube/http_client.hpp"
+#include "lib/kube/kube_api.hpp"
+#include "lib/kube/kubeconfig.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/object_store/store_contract.hpp"
 
 using namespace lvmd;
 using namespace lvmd::controller;
 using namespace lvmd::controller::test;
-namespace api_server = lvmd::reconciler::kube;
+namespace api_server = lvmd::kube;
 
 namespace {
 
@@ -38,7 +38,7 @@ class World {
   World()
       : stop_(*api_server::StopSignal::open()),
         http_(options("LVMD_ADMIN_KUBECONFIG"), stop_.fd()) {
-    auto opened = controller::kube::open_object_store(options("LVMD_KUBECONFIG"), {});
+    auto opened = controller::open_object_store(options("LVMD_KUBECONFIG"), {});
     REQUIRE(opened);
     store = std::move(*opened);
     const auto end = std::chrono::steady_clock::now() + kLimit;

@@ -11,26 +11,26 @@
 #include <utility>
 
 #include "csi.grpc.pb.h"
-#include "csi/controller/controller_service.hpp"
-#include "csi/controller/identity_service.hpp"
+#include "csi_controller/service/controller_service.hpp"
+#include "csi_controller/service/identity_service.hpp"
 #include "tests/rpc/rig.hpp"
-#include "tests/unit/csi/controller/fake_objects.hpp"
-#include "tests/unit/csi/controller/sample_objects.hpp"
+#include "tests/unit/csi_controller/service/fake_objects.hpp"
+#include "tests/unit/csi_controller/service/sample_objects.hpp"
 
 namespace lvmd::rpc {
 
 class ControllerRig {
  public:
   explicit ControllerRig(bool attach_required = false)
-      : controller_(edge_, objects, {.attach_required = attach_required}),
-        identity_(edge_, objects, {}, "1.2.3") {
+      : controller_(runner_, objects, {.attach_required = attach_required}),
+        identity_(runner_, objects, {}, "1.2.3") {
     grpc::ServerBuilder builder;
     builder.RegisterService(&controller_);
     builder.RegisterService(&identity_);
     server_ = builder.BuildAndStart();
     const auto channel = server_->InProcessChannel({});
-    controller = controller::api::Controller::NewStub(channel);
-    identity = controller::api::Identity::NewStub(channel);
+    controller = controller::csi_v1::Controller::NewStub(channel);
+    identity = controller::csi_v1::Identity::NewStub(channel);
   }
   ControllerRig(const ControllerRig&) = delete;
   ControllerRig& operator=(const ControllerRig&) = delete;
@@ -40,11 +40,11 @@ class ControllerRig {
   }
 
   controller::test::FakeObjects objects;
-  std::unique_ptr<controller::api::Controller::Stub> controller;
-  std::unique_ptr<controller::api::Identity::Stub> identity;
+  std::unique_ptr<controller::csi_v1::Controller::Stub> controller;
+  std::unique_ptr<controller::csi_v1::Identity::Stub> identity;
 
  private:
-  controller::CallEdge edge_;
+  controller::CallRunner runner_;
   controller::ControllerService controller_;
   controller::IdentityService identity_;
   std::unique_ptr<grpc::Server> server_;

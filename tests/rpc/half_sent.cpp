@@ -11,7 +11,7 @@
 #include <map>
 #include <utility>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/rig.hpp"
 
@@ -77,7 +77,7 @@ class HalfSent::Connection {
             .revents = 0};
   }
 
-  void go_on() {
+  void advance() {
     take();
     fill();
     flush();
@@ -211,7 +211,7 @@ void HalfSent::send(std::size_t bytes, std::chrono::milliseconds limit) {
     for (const auto& connection : connections_) polled.push_back(connection->polled());
     static_cast<void>(::poll(polled.data(), polled.size(), 10));
     for (std::size_t i = 0; i < connections_.size(); ++i)
-      if (polled[i].revents != 0 || (polled[i].events & POLLOUT) == 0) connections_[i]->go_on();
+      if (polled[i].revents != 0 || (polled[i].events & POLLOUT) == 0) connections_[i]->advance();
   }
 }
 

@@ -38,13 +38,13 @@ rpc_tests = executable(
   override_options: test_options + ['unity_size=8'],
   dependencies: [
     contract_cases_dep,
-    csi_app_dep,
-    csi_controller_dep,
+    controller_app_dep,
+    controller_service_dep,
     csi_proto_dep,
     fakes_dep,
     lvmd_v1_services_dep,
     pluginregistration_proto_dep,
-    reconciler_lvmd_client_dep,
+    client_dep,
   ],
 )
 test('rpc', rpc_tests, depends: lvmd_server, timeout: 300)

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "tests/contract/client.hpp"
 #include "tests/fakes/fake_node.hpp"
 

@@ -9,9 +9,9 @@
 using namespace lvmd;
 using namespace lvmd::rpc;
 using namespace lvmd::controller::test;
-namespace api = lvmd::controller::api;
-using Rpc = api::ControllerServiceCapability::RPC;
-using Stub = api::Controller::Stub;
+namespace csi_v1 = lvmd::controller::csi_v1;
+using Rpc = csi_v1::ControllerServiceCapability::RPC;
+using Stub = csi_v1::Controller::Stub;
 
 namespace {
 
@@ -24,8 +24,8 @@ std::set<int> capabilities_of(ControllerRig& rig) {
   return types;
 }
 
-api::CreateVolumeRequest plain_request() {
-  api::CreateVolumeRequest request;
+csi_v1::CreateVolumeRequest plain_request() {
+  csi_v1::CreateVolumeRequest request;
   request.set_name("pvc-1");
   *request.add_volume_capabilities() = mount_capability();
   return request;
@@ -38,24 +38,24 @@ TEST_CASE(
     "[C-ID-1]",
     "[rpc][csi]") {
   ControllerRig rig;
-  const auto info = send(*rig.identity, &api::Identity::Stub::GetPluginInfo).response;
+  const auto info = send(*rig.identity, &csi_v1::Identity::Stub::GetPluginInfo).response;
   CHECK(info.name() == "topolvm.io");
   CHECK(info.vendor_version() == "1.2.3");
-  const auto plugin = send(*rig.identity, &api::Identity::Stub::GetPluginCapabilities).response;
+  const auto plugin = send(*rig.identity, &csi_v1::Identity::Stub::GetPluginCapabilities).response;
   REQUIRE(plugin.capabilities_size() == 3);
   CHECK(plugin.capabilities(0).service().type() ==
-        api::PluginCapability::Service::CONTROLLER_SERVICE);
+        csi_v1::PluginCapability::Service::CONTROLLER_SERVICE);
   CHECK(plugin.capabilities(1).service().type() ==
-        api::PluginCapability::Service::VOLUME_ACCESSIBILITY_CONSTRAINTS);
+        csi_v1::PluginCapability::Service::VOLUME_ACCESSIBILITY_CONSTRAINTS);
   CHECK(plugin.capabilities(2).volume_expansion().type() ==
-        api::PluginCapability::VolumeExpansion::ONLINE);
+        csi_v1::PluginCapability::VolumeExpansion::ONLINE);
 }
 
 TEST_CASE("while the objects are not known, the driver is not ready [C-ID-2, C-CALL-4]",
           "[rpc][csi]") {
   ControllerRig rig;
   const auto is_ready = [&rig] {
-    const auto probe = send(*rig.identity, &api::Identity::Stub::Probe);
+    const auto probe = send(*rig.identity, &csi_v1::Identity::Stub::Probe);
     REQUIRE(probe.status.ok());
     return probe.response.ready().value();
   };
@@ -95,8 +95,9 @@ TEST_CASE("a call that waits ends shortly before its client's deadline [C-CALL-3
     return message.contains("pvc-1");
   };
   CHECK(eventually(is_answered));
-  CHECK(message ==
-        "LogicalVolume pvc-1 is not finished: the reconciler of node n1 has reported nothing");
+  CHECK(
+      message ==
+      "timed out waiting for LogicalVolume pvc-1: the reconciler of node n1 has reported nothing");
   CHECK(rig.objects.find("pvc-1"));
   rig.objects.change("pvc-1", [](auto& object) { FakeObjects::obey(object); });
   CHECK(send(*rig.controller, &Stub::CreateVolume, plain_request()).status.ok());
@@ -137,7 +138,7 @@ TEST_CASE("a volume is attached to its own node only [C-ATTACH-2]", "[rpc][csi]"
   ControllerRig rig{true};
   rig.objects.add(sample_volume());
   rig.objects.known_nodes = {{.name = "n1"}, {.name = "n2"}};
-  api::ControllerPublishVolumeRequest request;
+  csi_v1::ControllerPublishVolumeRequest request;
   const auto code_of = [&] {
     return send(*rig.controller, &Stub::ControllerPublishVolume, request).code();
   };
@@ -157,7 +158,7 @@ TEST_CASE("a volume is attached to its own node only [C-ATTACH-2]", "[rpc][csi]"
   *request.mutable_volume_capability() = block_capability();
   request.set_volume_id("unknown");
   CHECK(code_of() == Code::kNotFound);
-  api::ControllerUnpublishVolumeRequest detach;
+  csi_v1::ControllerUnpublishVolumeRequest detach;
   CHECK(send(*rig.controller, &Stub::ControllerUnpublishVolume, detach).code() ==
         Code::kInvalidArgument);
   detach.set_volume_id("unknown");

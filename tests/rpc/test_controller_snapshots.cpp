@@ -7,20 +7,20 @@
 using namespace lvmd;
 using namespace lvmd::rpc;
 using namespace lvmd::controller::test;
-namespace api = lvmd::controller::api;
-using reconciler::LogicalVolume;
-using Stub = api::Controller::Stub;
+namespace csi_v1 = lvmd::controller::csi_v1;
+using api::LogicalVolume;
+using Stub = csi_v1::Controller::Stub;
 
 namespace {
 
-api::CreateSnapshotRequest snapshot_request(const std::string& name = "snapshot-1") {
-  api::CreateSnapshotRequest request;
+csi_v1::CreateSnapshotRequest snapshot_request(const std::string& name = "snapshot-1") {
+  csi_v1::CreateSnapshotRequest request;
   request.set_name(name);
   request.set_source_volume_id("uid-of-pvc-1");
   return request;
 }
 
-std::string handles_of(const api::ListSnapshotsResponse& list) {
+std::string handles_of(const csi_v1::ListSnapshotsResponse& list) {
   std::string handles;
   for (const auto& entry : list.entries()) handles += entry.snapshot().snapshot_id() + " ";
   return handles;
@@ -34,7 +34,7 @@ TEST_CASE("a snapshot is created once, found and deleted by its handle [C-SNAP-1
   rig.objects.add(sample_volume());
   const auto created = send(*rig.controller, &Stub::CreateSnapshot, snapshot_request());
   REQUIRE(created.status.ok());
-  const api::Snapshot& snapshot = created.response.snapshot();
+  const csi_v1::Snapshot& snapshot = created.response.snapshot();
   CHECK(snapshot.source_volume_id() == "uid-of-pvc-1");
   CHECK(snapshot.size_bytes() == kGi);
   CHECK(snapshot.ready_to_use());
@@ -42,12 +42,12 @@ TEST_CASE("a snapshot is created once, found and deleted by its handle [C-SNAP-1
   const auto again = send(*rig.controller, &Stub::CreateSnapshot, snapshot_request());
   CHECK(again.response.snapshot().snapshot_id() == snapshot.snapshot_id());
 
-  api::GetSnapshotRequest get;
+  csi_v1::GetSnapshotRequest get;
   get.set_snapshot_id(snapshot.snapshot_id());
   CHECK(send(*rig.controller, &Stub::GetSnapshot, get).response.snapshot().source_volume_id() ==
         "uid-of-pvc-1");
 
-  api::DeleteSnapshotRequest remove;
+  csi_v1::DeleteSnapshotRequest remove;
   CHECK(send(*rig.controller, &Stub::DeleteSnapshot, remove).code() == Code::kInvalidArgument);
   remove.set_snapshot_id("uid-of-pvc-1");
   CHECK(send(*rig.controller, &Stub::DeleteSnapshot, remove).status.ok());
@@ -64,7 +64,7 @@ TEST_CASE("a snapshot needs a name and an existing volume [C-OBJ-2, C-OBJ-3, C-O
   ControllerRig rig;
   rig.objects.add(sample_volume());
   rig.objects.add(sample_snapshot("older"));
-  const auto code_of = [&rig](const api::CreateSnapshotRequest& request) {
+  const auto code_of = [&rig](const csi_v1::CreateSnapshotRequest& request) {
     return send(*rig.controller, &Stub::CreateSnapshot, request).code();
   };
   CHECK(code_of(snapshot_request("")) == Code::kInvalidArgument);
@@ -89,7 +89,7 @@ TEST_CASE("an online snapshot is ready only when it is stored [C-SNAP-3, C-SNAP-
   REQUIRE(list.response.entries_size() == 1);
   CHECK_FALSE(list.response.entries(0).snapshot().ready_to_use());
   auto backup = *stored_snapshot().status.snapshot;
-  backup.phase = reconciler::SnapshotPhase::kFailed;
+  backup.phase = api::SnapshotPhase::kFailed;
   backup.error = {.message = "wrong password"};
   rig.objects.change("snapshot-1", [&](LogicalVolume& object) { object.status.snapshot = backup; });
   const auto failed = send(*rig.controller, &Stub::CreateSnapshot, request);
@@ -107,10 +107,10 @@ TEST_CASE("snapshots are listed by handle, by source and page by page [C-SNAP-5]
   rig.objects.add(sample_snapshot("s1", "pvc-1"));
   rig.objects.add(sample_snapshot("s2", "pvc-1"));
   rig.objects.add(sample_snapshot("s3", "pvc-2"));
-  const auto list = [&rig](const api::ListSnapshotsRequest& request) {
+  const auto list = [&rig](const csi_v1::ListSnapshotsRequest& request) {
     return send(*rig.controller, &Stub::ListSnapshots, request).response;
   };
-  api::ListSnapshotsRequest request;
+  csi_v1::ListSnapshotsRequest request;
   CHECK(handles_of(list(request)) == "uid-of-s1 uid-of-s2 uid-of-s3 ");
   request.set_source_volume_id("uid-of-pvc-1");
   CHECK(handles_of(list(request)) == "uid-of-s1 uid-of-s2 ");

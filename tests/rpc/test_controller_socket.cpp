@@ -10,27 +10,27 @@
 #include <fstream>
 #include <string>
 
-#include "csi/app/sidecar_server.hpp"
+#include "csi_controller/app/sidecar_server.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/controller_rig.hpp"
 
 using namespace lvmd;
 using namespace lvmd::rpc;
-namespace api = lvmd::controller::api;
+namespace csi_v1 = lvmd::controller::csi_v1;
 
 namespace {
 
-// A new folder, which is removed at the end of the case.
-class Folder {
+// A new directory, which is removed at the end of the case.
+class Directory {
  public:
-  Folder() {
+  Directory() {
     std::string form = std::filesystem::temp_directory_path() / "csi-controller-XXXXXX";
     REQUIRE(::mkdtemp(form.data()) != nullptr);
     path_ = form;
   }
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
-  ~Folder() { std::filesystem::remove_all(path_); }
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
+  ~Directory() { std::filesystem::remove_all(path_); }
 
   [[nodiscard]] std::string socket() const { return path_ / "csi.sock"; }
 
@@ -52,31 +52,31 @@ void leave_socket(const std::string& path) {
 
 TEST_CASE("the sidecars connect to a Unix socket, also after a crash left one [C-SERVE-3]",
           "[rpc][csi]") {
-  const Folder folder;
-  leave_socket(folder.socket());
+  const Directory directory;
+  leave_socket(directory.socket());
   const controller::test::FakeObjects objects;
-  controller::CallEdge edge;
-  controller::IdentityService identity{edge, objects, {}, "1.2.3"};
-  const auto server = controller::serve_sidecars(folder.socket(), {&identity});
+  controller::CallRunner runner;
+  controller::IdentityService identity{runner, objects, {}, "1.2.3"};
+  const auto server = controller::serve_sidecars(directory.socket(), {&identity});
   REQUIRE(server);
-  const auto stub = api::Identity::NewStub(
-      grpc::CreateChannel("unix:" + folder.socket(), grpc::InsecureChannelCredentials()));
-  CHECK(send(*stub, &api::Identity::Stub::GetPluginInfo).response.name() == "topolvm.io");
+  const auto stub = csi_v1::Identity::NewStub(
+      grpc::CreateChannel("unix:" + directory.socket(), grpc::InsecureChannelCredentials()));
+  CHECK(send(*stub, &csi_v1::Identity::Stub::GetPluginInfo).response.name() == "topolvm.io");
   (*server)->Shutdown();
 }
 
-TEST_CASE("a file at the path of the socket stays, and an unusable folder is named [C-SERVE-3]",
+TEST_CASE("a file at the path of the socket stays, and an unusable directory is named [C-SERVE-3]",
           "[rpc][csi]") {
-  const Folder folder;
+  const Directory directory;
   const controller::test::FakeObjects objects;
-  controller::CallEdge edge;
-  controller::IdentityService identity{edge, objects, {}, "1.2.3"};
-  std::ofstream{folder.socket()} << "precious";
-  const auto refused = controller::serve_sidecars(folder.socket(), {&identity});
+  controller::CallRunner runner;
+  controller::IdentityService identity{runner, objects, {}, "1.2.3"};
+  std::ofstream{directory.socket()} << "precious";
+  const auto refused = controller::serve_sidecars(directory.socket(), {&identity});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kFailedPrecondition);
-  CHECK(std::filesystem::file_size(folder.socket()) == 8);
-  const std::string nowhere = folder.socket() + ".d/csi.sock";
+  CHECK(std::filesystem::file_size(directory.socket()) == 8);
+  const std::string nowhere = directory.socket() + ".d/csi.sock";
   const auto failed = controller::serve_sidecars(nowhere, {&identity});
   REQUIRE_FALSE(failed);
   CHECK(failed.error().message.contains(nowhere));

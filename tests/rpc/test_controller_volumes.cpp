@@ -9,14 +9,14 @@
 using namespace lvmd;
 using namespace lvmd::rpc;
 using namespace lvmd::controller::test;
-namespace api = lvmd::controller::api;
-using reconciler::LogicalVolume;
-using Stub = api::Controller::Stub;
+namespace csi_v1 = lvmd::controller::csi_v1;
+using api::LogicalVolume;
+using Stub = csi_v1::Controller::Stub;
 
 namespace {
 
-api::CreateVolumeRequest volume_request(const std::string& name = "pvc-1") {
-  api::CreateVolumeRequest request;
+csi_v1::CreateVolumeRequest volume_request(const std::string& name = "pvc-1") {
+  csi_v1::CreateVolumeRequest request;
   request.set_name(name);
   request.mutable_capacity_range()->set_required_bytes(kGi);
   *request.add_volume_capabilities() = mount_capability("xfs");
@@ -34,21 +34,21 @@ std::string create(ControllerRig& rig, const std::string& name) {
 TEST_CASE("a volume is created, found, grown and deleted by its handle [C-CALL-1, C-VOL-1]",
           "[rpc][csi]") {
   ControllerRig rig;
-  api::CreateVolumeRequest request = volume_request();
+  csi_v1::CreateVolumeRequest request = volume_request();
   add_node(*request.mutable_accessibility_requirements()->mutable_requisite(), "n1");
   const auto created = send(*rig.controller, &Stub::CreateVolume, request);
   REQUIRE(created.status.ok());
-  const api::Volume& volume = created.response.volume();
+  const csi_v1::Volume& volume = created.response.volume();
   CHECK(volume.capacity_bytes() == kGi);
   CHECK(volume.accessible_topology(0).segments().at("topology.topolvm.io/node") == "n1");
   CHECK_FALSE(volume.has_content_source());
 
-  api::ControllerGetVolumeRequest get;
+  csi_v1::ControllerGetVolumeRequest get;
   get.set_volume_id(volume.volume_id());
   CHECK(send(*rig.controller, &Stub::ControllerGetVolume, get).response.volume().volume_id() ==
         volume.volume_id());
 
-  api::ControllerExpandVolumeRequest expand;
+  csi_v1::ControllerExpandVolumeRequest expand;
   expand.set_volume_id(volume.volume_id());
   CHECK(send(*rig.controller, &Stub::ControllerExpandVolume, expand).code() ==
         Code::kInvalidArgument);
@@ -58,7 +58,7 @@ TEST_CASE("a volume is created, found, grown and deleted by its handle [C-CALL-1
   CHECK(grown.response.capacity_bytes() == 2 * kGi);
   CHECK(grown.response.node_expansion_required());
 
-  api::DeleteVolumeRequest remove;
+  csi_v1::DeleteVolumeRequest remove;
   CHECK(send(*rig.controller, &Stub::DeleteVolume, remove).code() == Code::kInvalidArgument);
   remove.set_volume_id(volume.volume_id());
   CHECK(send(*rig.controller, &Stub::DeleteVolume, remove).status.ok());
@@ -70,7 +70,7 @@ TEST_CASE("a volume is created, found, grown and deleted by its handle [C-CALL-1
 TEST_CASE("growth: a block device needs no step on the node, and nothing shrinks [C-GROW-4]",
           "[rpc][csi]") {
   ControllerRig rig;
-  api::ControllerExpandVolumeRequest expand;
+  csi_v1::ControllerExpandVolumeRequest expand;
   expand.set_volume_id(create(rig, "pvc-1"));
   *expand.mutable_volume_capability() = block_capability();
   expand.mutable_capacity_range()->set_required_bytes(1);
@@ -85,10 +85,10 @@ TEST_CASE("growth: a block device needs no step on the node, and nothing shrinks
 
 TEST_CASE("a wrong request creates no object [C-CAP-1, C-PARAM-2, C-SIZE-1]", "[rpc][csi]") {
   ControllerRig rig;
-  const auto code_of = [&rig](const api::CreateVolumeRequest& request) {
+  const auto code_of = [&rig](const csi_v1::CreateVolumeRequest& request) {
     return send(*rig.controller, &Stub::CreateVolume, request).code();
   };
-  api::CreateVolumeRequest request = volume_request("");
+  csi_v1::CreateVolumeRequest request = volume_request("");
   CHECK(code_of(request) == Code::kInvalidArgument);
   request = volume_request();
   request.clear_volume_capabilities();
@@ -114,7 +114,7 @@ TEST_CASE("a volume begins with the content of a volume or a snapshot [C-OBJ-5]"
   ControllerRig rig;
   rig.objects.add(sample_volume("origin"));
   rig.objects.add(sample_snapshot("snapshot-1", "origin"));
-  api::CreateVolumeRequest request = volume_request("clone");
+  csi_v1::CreateVolumeRequest request = volume_request("clone");
   request.mutable_volume_content_source()->mutable_volume()->set_volume_id("uid-of-origin");
   const auto clone = send(*rig.controller, &Stub::CreateVolume, request);
   REQUIRE(clone.status.ok());
@@ -133,7 +133,7 @@ TEST_CASE("a volume begins with the content of a volume or a snapshot [C-OBJ-5]"
 TEST_CASE("the capabilities of a volume are confirmed, or refused with the reason [C-VOL-2]",
           "[rpc][csi]") {
   ControllerRig rig;
-  api::ValidateVolumeCapabilitiesRequest request;
+  csi_v1::ValidateVolumeCapabilitiesRequest request;
   request.set_volume_id(create(rig, "pvc-1"));
   CHECK(send(*rig.controller, &Stub::ValidateVolumeCapabilities, request).code() ==
         Code::kInvalidArgument);
@@ -158,7 +158,7 @@ TEST_CASE("volumes are listed page by page, without snapshots and unfinished one
   LogicalVolume unfinished = sample_volume("d");
   unfinished.status = {};
   rig.objects.add(unfinished);
-  api::ListVolumesRequest request;
+  csi_v1::ListVolumesRequest request;
   request.set_max_entries(2);
   int pages = 0;
   do {
@@ -184,11 +184,11 @@ TEST_CASE("volumes with a problem are listed page by page [C-VOL-4, C-LIST-4]", 
     create(rig, name);
     rig.objects.change(name, [](LogicalVolume& object) {
       object.status.conditions = {
-          reconciler::make_condition("Ready", "False", "NotFound", "the volume is missing")};
+          api::make_condition("Ready", "False", "NotFound", "the volume is missing")};
     });
   }
   const std::string sound = create(rig, "sound");
-  api::ControllerListVolumeHealthRequest request;
+  csi_v1::ControllerListVolumeHealthRequest request;
   request.set_max_entries(2);
   const auto first = send(*rig.controller, &Stub::ControllerListVolumeHealth, request);
   REQUIRE(first.response.entries_size() == 2);
@@ -196,13 +196,13 @@ TEST_CASE("volumes with a problem are listed page by page [C-VOL-4, C-LIST-4]", 
   const auto second = send(*rig.controller, &Stub::ControllerListVolumeHealth, request);
   REQUIRE(second.response.entries_size() == 1);
   CHECK(second.response.next_token().empty());
-  const api::VolumeHealth& listed = second.response.entries(0);
+  const csi_v1::VolumeHealth& listed = second.response.entries(0);
   REQUIRE(listed.health_statuses_size() == 1);
-  CHECK(listed.health_statuses(0).status() == api::INACCESSIBLE);
+  CHECK(listed.health_statuses(0).status() == csi_v1::INACCESSIBLE);
   request.set_starting_token("invalid-token");
   CHECK(send(*rig.controller, &Stub::ControllerListVolumeHealth, request).code() == Code::kAborted);
 
-  api::ControllerGetVolumeHealthRequest one;
+  csi_v1::ControllerGetVolumeHealthRequest one;
   one.set_volume_id(listed.volume_id());
   const auto problem = send(*rig.controller, &Stub::ControllerGetVolumeHealth, one);
   REQUIRE(problem.response.volume_health().health_statuses_size() == 1);
@@ -222,7 +222,7 @@ TEST_CASE("the free capacity is that of node, class and capabilities [C-CAPA-1, 
   ControllerRig rig;
   rig.objects.known_nodes = {{.name = "n1", .capacities = {{"00default", 7}, {"ssd", 10}}},
                              {.name = "n2", .capacities = {{"00default", 5}, {"ssd", 30}}}};
-  api::GetCapacityRequest request;
+  csi_v1::GetCapacityRequest request;
   (*request.mutable_parameters())["topolvm.io/device-class"] = "ssd";
   const auto capacity = [&] {
     const auto reply = send(*rig.controller, &Stub::GetCapacity, request);

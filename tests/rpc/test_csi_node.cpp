@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "csi.grpc.pb.h"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
@@ -71,7 +71,7 @@ constexpr auto kWrong = std::to_array<Wrong>({
        r.mutable_volume_capability()->mutable_access_mode()->set_mode(
            VolumeCapability::AccessMode::MULTI_NODE_MULTI_WRITER);
      },
-     "MULTI_NODE_MULTI_WRITER is not supported: a volume is on one node"},
+     "MULTI_NODE_MULTI_WRITER is not supported: a volume is accessible from only one node"},
     {"another file system",
      [](auto& r) { r.mutable_volume_capability()->mutable_mount()->set_fs_type("vfat"); }, "vfat"},
     {"another mount flag",
@@ -81,7 +81,7 @@ constexpr auto kWrong = std::to_array<Wrong>({
      [](auto& r) { r.mutable_volume_capability()->mutable_mount()->set_volume_mount_group("7"); },
      "volume_mount_group is not supported"},
     {"a path of the host", [](auto& r) { r.set_staging_target_path("/etc"); },
-     "must be a path of kubelet"},
+     "must be a kubelet target path"},
     {"the path of a pod", [](auto& r) { r.set_staging_target_path(kTarget); },
      "for another kind of volume or another call"},
     {"the path of a raw block volume", [](auto& r) { r.set_staging_target_path(kBlockStaging); },

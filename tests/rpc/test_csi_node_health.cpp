@@ -4,7 +4,7 @@
 #include <string>
 
 #include "csi.grpc.pb.h"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/fakes/layout.hpp"

@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"

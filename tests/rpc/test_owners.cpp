@@ -1,9 +1,9 @@
 // Owners of volumes: set at creation or later, and listed on the full socket.
 #include <algorithm>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/client/lvmd_client.hpp"
 #include "lvmd/model/ownership.hpp"
-#include "reconciler/lvmd_client/lvmd_client.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
@@ -28,7 +28,7 @@ v1::SetOwnerRequest owner_request(const std::string& owner, const std::string& n
 struct Stage {
   std::unique_ptr<fakes::FakeNode> node = start_node();
   Client client{node->socket()};
-  std::unique_ptr<reconciler::VolumeService> service = reconciler::make_lvmd_client(node->socket());
+  std::unique_ptr<client::VolumeService> service = client::make_lvmd_client(node->socket());
 
   // The volume as in ListVolumes; an empty name when it is not listed.
   v1::OwnedVolume listed(const std::string& name = "one") {
@@ -80,7 +80,7 @@ TEST_CASE("a volume is created with its owner in one command [P-OWNER-2]", "[rpc
 TEST_CASE("the owner does not count for whether a request is identical [P-OWNER-3, P-IDEM-3]",
           "[rpc]") {
   Stage stage;
-  const reconciler::VolumeName one{.name = "one", .device_class = "thick"};
+  const client::VolumeName one{.name = "one", .device_class = "thick"};
   REQUIRE(stage.service->create(one, "", {kExtent}, kOwner, ""));
   CHECK(stage.service->create(one, "", {kExtent}, "", ""));
   CHECK(stage.service->create(one, "", {kExtent}, "kube/other", ""));
@@ -152,7 +152,7 @@ TEST_CASE(
   REQUIRE(inventory->volumes.size() == 1);
   CHECK(inventory->volumes.front().owner == kOwner);
   CHECK(inventory->classes == std::set<std::string>{"", "thick", "thin", "striped"});
-  CHECK(std::ranges::count(inventory->unusable, "absent", &reconciler::UnusableClass::name) == 1);
+  CHECK(std::ranges::count(inventory->unusable, "absent", &api::UnusableClass::name) == 1);
   CHECK(stage.service->default_class() == "thick");
   REQUIRE(stage.service->set_owner({.name = "one", .device_class = "thick"}, ""));
   CHECK(stage.service->inventory()->volumes.front().owner.empty());

@@ -3,9 +3,9 @@
 #include <mutex>
 #include <thread>
 
-#include "lvmd/base/reason.hpp"
-#include "reconciler/lvmd_client/lvmd_client.hpp"
-#include "reconciler/model/reason.hpp"
+#include "lib/api/reason.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/client/lvmd_client.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
@@ -17,11 +17,11 @@ using namespace std::chrono_literals;
 
 TEST_CASE("lvmd finishes a call that timed out, and the next attempt finds the result [R-FAIL-8]",
           "[rpc]") {
-  STATIC_REQUIRE(reconciler::kCallLimit == 120s);
+  STATIC_REQUIRE(client::kCallTimeout == 120s);
   const auto node = start_node();
   fakes::FakeWorker& worker = node->worker("vg_thick");
-  const auto service = reconciler::make_lvmd_client(node->socket(), 500ms);
-  const reconciler::VolumeName volume{.name = "one", .device_class = "thick"};
+  const auto service = client::make_lvmd_client(node->socket(), 500ms);
+  const client::VolumeName volume{.name = "one", .device_class = "thick"};
   worker.hold();
   // On a busy host a call can expire before the server has it.
   const auto expires_in_worker = [&] {
@@ -40,7 +40,7 @@ TEST_CASE("lvmd finishes a call that timed out, and the next attempt finds the r
 
 TEST_CASE("lvmd reports the volume group of every usable class [R-OBJ-17]", "[rpc]") {
   const auto node = start_node();
-  const auto service = reconciler::make_lvmd_client(node->socket());
+  const auto service = client::make_lvmd_client(node->socket());
   const auto groups = [&] {
     const auto classes = service->classes("one");
     REQUIRE(classes.has_value());
@@ -59,14 +59,14 @@ TEST_CASE("lvmd reports the volume group of every usable class [R-OBJ-17]", "[rp
 
 TEST_CASE("a snapshot is requested with source, access type and size [R-SRC-3]", "[rpc]") {
   const auto node = start_node();
-  const auto service = reconciler::make_lvmd_client(node->socket());
+  const auto service = client::make_lvmd_client(node->socket());
   REQUIRE(service->create({.name = "origin", .device_class = "thin"}, "", {kExtent}, "", ""));
-  const reconciler::VolumeName clone{.name = "clone", .device_class = "thin"};
+  const client::VolumeName clone{.name = "clone", .device_class = "thin"};
   CHECK(service->create_snapshot(clone, "origin", "rw", {2 * kExtent}, "") ==
-        reconciler::Bytes{2 * kExtent});
+        api::Quantity{2 * kExtent});
   const auto found = service->find(clone);
   REQUIRE(found.has_value());
-  CHECK(*found == reconciler::Bytes{2 * kExtent});
+  CHECK(*found == api::Quantity{2 * kExtent});
   const auto wrong = service->create_snapshot({.name = "other", .device_class = "thin"}, "nobody",
                                               "ro", {kExtent}, "");
   REQUIRE_FALSE(wrong);
@@ -75,15 +75,15 @@ TEST_CASE("a snapshot is requested with source, access type and size [R-SRC-3]",
 
 TEST_CASE("the use of volumes is reported at once, until a stop [R-CSI-2]", "[rpc]") {
   const auto node = start_node();
-  const auto service = reconciler::make_volume_use_client(node->socket());
-  std::promise<reconciler::VolumeUses> first;
+  const auto service = client::make_volume_use_client(node->socket());
+  std::promise<client::VolumeUses> first;
   Status ended;
   std::jthread watching{[&] {
-    ended = service->watch([&](const reconciler::VolumeUses& uses) { first.set_value(uses); });
+    ended = service->watch([&](const client::VolumeUses& uses) { first.set_value(uses); });
   }};
   auto seen = first.get_future();
   REQUIRE(seen.wait_for(kLimit) == std::future_status::ready);
-  CHECK(seen.get() == reconciler::VolumeUses{});
+  CHECK(seen.get() == client::VolumeUses{});
   service->stop();
   watching.join();
   REQUIRE_FALSE(ended);
@@ -93,35 +93,35 @@ TEST_CASE("the use of volumes is reported at once, until a stop [R-CSI-2]", "[rp
 TEST_CASE("an lvmd without the call is told from one that is away [R-CSI-2]", "[rpc]") {
   const auto node = start_node();
   // The read-only socket has no MountService.
-  const auto without = reconciler::make_volume_use_client(node->read_only_socket());
-  const auto refused = without->watch([](const reconciler::VolumeUses& /*uses*/) {});
+  const auto without = client::make_volume_use_client(node->read_only_socket());
+  const auto refused = without->watch([](const client::VolumeUses& /*uses*/) {});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kUnimplemented);
-  const auto nowhere = reconciler::make_volume_use_client(node->socket() + ".none");
-  const auto away = nowhere->watch([](const reconciler::VolumeUses& /*uses*/) {});
+  const auto nowhere = client::make_volume_use_client(node->socket() + ".none");
+  const auto away = nowhere->watch([](const client::VolumeUses& /*uses*/) {});
   REQUIRE_FALSE(away);
-  CHECK(away.error().reason == reconciler::own_reason::kLvmdUnreachable);
+  CHECK(away.error().reason == api::reconciler_reason::kLvmdUnreachable);
 }
 
 TEST_CASE("capacity is reported at once and after each change, until a stop [R-CAP-1]", "[rpc]") {
   const auto node = start_node();
-  const auto service = reconciler::make_lvmd_client(node->socket());
+  const auto service = client::make_lvmd_client(node->socket());
   std::mutex mutex;
-  std::vector<reconciler::Capacity> seen;
+  std::vector<api::Capacity> seen;
   Status ended;
   std::jthread watching{[&] {
-    ended = service->watch([&](const reconciler::Capacity& capacity) {
+    ended = service->watch([&](const api::Capacity& capacity) {
       const std::lock_guard lock{mutex};
       seen.push_back(capacity);
     });
   }};
-  const auto newest = [&]() -> std::optional<reconciler::Capacity> {
+  const auto newest = [&]() -> std::optional<api::Capacity> {
     const std::lock_guard lock{mutex};
     if (seen.empty()) return std::nullopt;
     return seen.back();
   };
   REQUIRE(eventually([&] { return newest().has_value(); }));
-  const reconciler::Capacity before = *newest();
+  const api::Capacity before = *newest();
   CHECK(before.classes.size() == 3);
   CHECK(before.classes.at("thick") == before.default_class);
   REQUIRE(service->create({.name = "one", .device_class = "thick"}, "", {kExtent}, "", ""));
@@ -134,15 +134,15 @@ TEST_CASE("capacity is reported at once and after each change, until a stop [R-C
 
 TEST_CASE("an unreachable lvmd is distinguished from a refusal [R-FAIL-9]", "[rpc]") {
   const auto node = start_node();
-  const auto service = reconciler::make_lvmd_client(node->socket());
+  const auto service = client::make_lvmd_client(node->socket());
   const auto refused = service->find({.name = "one", .device_class = "absent"});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kUnavailable);
   CHECK(refused.error().reason == reason::kVolumeGroupUnavailable);
-  const auto unreachable = reconciler::make_lvmd_client("/nonexistent/lvmd.sock");
+  const auto unreachable = client::make_lvmd_client("/nonexistent/lvmd.sock");
   const auto away = unreachable->find({.name = "one", .device_class = "thick"});
   REQUIRE_FALSE(away);
   CHECK(away.error().code == Code::kUnavailable);
-  CHECK(away.error().reason == reconciler::own_reason::kLvmdUnreachable);
+  CHECK(away.error().reason == api::reconciler_reason::kLvmdUnreachable);
   CHECK(away.error().message.contains("/nonexistent/lvmd.sock"));
 }

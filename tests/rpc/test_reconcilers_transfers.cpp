@@ -10,15 +10,15 @@
 #include <string>
 #include <vector>
 
+#include "lib/api/reason.hpp"
+#include "lib/client/lvmd_client.hpp"
 #include "lvmd/v1/transfer.grpc.pb.h"
-#include "reconciler/lvmd_client/lvmd_client.hpp"
-#include "reconciler/model/reason.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace std::chrono_literals;
-using reconciler::Operation;
-using reconciler::TransferPhase;
+using api::Operation;
+using api::TransferPhase;
 
 namespace {
 
@@ -89,14 +89,14 @@ class Transfers final : public v1::TransferService::Service {
   v1::TransferName cancelled;
 };
 
-class Folder {
+class Directory {
  public:
-  Folder() : path_(std::filesystem::temp_directory_path() / "lvmd-transfers-XXXXXX") {
+  Directory() : path_(std::filesystem::temp_directory_path() / "lvmd-transfers-XXXXXX") {
     REQUIRE(::mkdtemp(path_.data()) != nullptr);
   }
-  Folder(const Folder&) = delete;
-  Folder& operator=(const Folder&) = delete;
-  ~Folder() { std::filesystem::remove_all(path_); }
+  Directory(const Directory&) = delete;
+  Directory& operator=(const Directory&) = delete;
+  ~Directory() { std::filesystem::remove_all(path_); }
 
   [[nodiscard]] const std::string& path() const { return path_; }
 
@@ -105,11 +105,11 @@ class Folder {
 };
 
 struct World {
-  Folder folder;
-  std::string socket = folder.path() + "/lvmd.sock";
+  Directory directory;
+  std::string socket = directory.path() + "/lvmd.sock";
   Transfers transfers;
   std::unique_ptr<grpc::Server> server;
-  std::unique_ptr<reconciler::TransferService> client = reconciler::make_transfer_client(socket);
+  std::unique_ptr<client::TransferService> client = client::make_transfer_client(socket);
 
   World() {
     grpc::ServerBuilder builder;
@@ -119,12 +119,12 @@ struct World {
   }
 };
 
-reconciler::RepositoryAccess access() {
+client::RepositoryAccess access() {
   return {.location = "s3:https://minio/b",
           .settings = {.ca_certificates = "pem",
                        .options = {{"s3.region", "eu"}},
                        .credentials = {.password = "geheim", .access_key_id = "id"},
-                       .mode = reconciler::CopyMode::kBlocks,
+                       .mode = api::CopyMode::kBlocks,
                        .verify = true,
                        .deadline_seconds = 60}};
 }
@@ -179,13 +179,13 @@ TEST_CASE("every field of lvmd's transfer is read [R-ONLINE-7]", "[rpc]") {
   CHECK(result->phase == TransferPhase::kFailed);
   CHECK(result->step == "copying");
   CHECK(result->snapshot_id == "4bba301e");
-  CHECK(result->progress == reconciler::TransferProgress{.total_bytes = 100, .done_bytes = 40});
+  CHECK(result->progress == api::TransferProgress{.total_bytes = 100, .done_bytes = 40});
   REQUIRE((result->start_time && result->completion_time));
   CHECK(*result->completion_time - *result->start_time == 60s);
-  CHECK(result->error == reconciler::TransferError{.code = "SnapshotExecutionFailed",
-                                                   .reason = "RepositoryUnreachable",
-                                                   .message = "no route",
-                                                   .transient = true});
+  CHECK(result->error == api::TransferError{.code = "SnapshotExecutionFailed",
+                                            .reason = "RepositoryUnreachable",
+                                            .message = "no route",
+                                            .transient = true});
   const auto unknown = world.client->get({Operation::kRestore, "uid-x"});
   REQUIRE_FALSE(unknown.has_value());
   CHECK(unknown.error().code == Code::kNotFound);
@@ -201,18 +201,17 @@ TEST_CASE("a cancellation names operation and id [R-ONLINE-8]", "[rpc]") {
 TEST_CASE("a transfer is watched to its end [R-ONLINE-7]", "[rpc]") {
   World world;
   std::vector<TransferPhase> phases;
-  CHECK(world.client->watch({Operation::kBackup, "uid-s"}, [&](const reconciler::Transfer& result) {
-    phases.push_back(result.phase);
-  }));
+  CHECK(world.client->watch({Operation::kBackup, "uid-s"},
+                            [&](const api::Transfer& result) { phases.push_back(result.phase); }));
   CHECK(phases == std::vector<TransferPhase>{TransferPhase::kRunning, TransferPhase::kSucceeded});
 }
 
 TEST_CASE("an unused socket is reported as unreachable, and a stop ends every call [R-FAIL-9]",
           "[rpc]") {
-  const auto nobody = reconciler::make_transfer_client("/nonexistent/lvmd.sock", 20s);
+  const auto nobody = client::make_transfer_client("/nonexistent/lvmd.sock", 20s);
   const auto told = nobody->get({Operation::kBackup, "uid-s"});
   REQUIRE_FALSE(told.has_value());
-  CHECK(told.error().reason == reconciler::own_reason::kLvmdUnreachable);
+  CHECK(told.error().reason == api::reconciler_reason::kLvmdUnreachable);
   World world;
   world.client->stop();
   const auto stopped = world.client->get({Operation::kBackup, "uid-s"});

@@ -2,8 +2,8 @@
 // is reported. The cases show a mover's work by its record only.
 #include <algorithm>
 
+#include "lib/client/lvmd_client.hpp"
 #include "lvmd/model/ownership.hpp"
-#include "reconciler/lvmd_client/lvmd_client.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/transfer_stage.hpp"
 
@@ -88,9 +88,9 @@ TEST_CASE("a blank volume is tagged before a mover is requested [P-XFER-21]", "[
 
 TEST_CASE("a volume is created with the tag of its restore, in one command [P-XFER-25]", "[rpc]") {
   MarkStage stage;
-  const auto service = reconciler::make_lvmd_client(stage.node->socket());
+  const auto service = client::make_lvmd_client(stage.node->socket());
   const auto before = stage.node->worker(kGroup).requests();
-  const reconciler::VolumeName volume{.name = "new", .device_class = "thick"};
+  const client::VolumeName volume{.name = "new", .device_class = "thick"};
   REQUIRE(service->create(volume, "", {2 * kExtent}, "kube/1", "r"));
   CHECK(stage.node->worker(kGroup).requests() == before + 1);
   CHECK(stage.marks("new") == std::vector<std::string>{"lvmd.v1:restore=r"});
@@ -108,7 +108,7 @@ TEST_CASE("a volume is created with the tag of its restore, in one command [P-XF
 TEST_CASE("an id that no restore can have is no tag of a new volume [P-XFER-1, P-XFER-25]",
           "[rpc]") {
   MarkStage stage;
-  const auto service = reconciler::make_lvmd_client(stage.node->socket());
+  const auto service = client::make_lvmd_client(stage.node->socket());
   for (const char* const id : {"two words", "a/b", ".a"}) {
     const auto made =
         service->create({.name = "new", .device_class = "thick"}, "", {kExtent}, "", id);

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"

@@ -31,14 +31,14 @@ class CsiStage {
                             "/ | sort -r); rm -rf --one-file-system " + root.path));
   }
 
-  [[nodiscard]] std::string path(const model::KubeletTarget& target) const {
-    return path_of(place_of(target, root));
+  [[nodiscard]] std::string path(const filesystem::KubeletTarget& target) const {
+    return path_of(mount_target_of(target, root));
   }
-  static model::KubeletTarget mount_of(const std::string& pod) {
-    return {.kind = model::TargetKind::kPodMount, .volume = "pv-1", .pod = pod};
+  static filesystem::KubeletTarget mount_of(const std::string& pod) {
+    return {.kind = filesystem::TargetKind::kPodMount, .volume = "pv-1", .pod = pod};
   }
-  static model::KubeletTarget device_for(const std::string& pod) {
-    return {.kind = model::TargetKind::kPodDevice, .volume = "pv-1", .pod = pod};
+  static filesystem::KubeletTarget device_for(const std::string& pod) {
+    return {.kind = filesystem::TargetKind::kPodDevice, .volume = "pv-1", .pod = pod};
   }
 
   internal::VolumeDevice device(const std::string& name) {
@@ -64,23 +64,24 @@ class CsiStage {
     job.mutable_stage()->set_fs_type(fs_type);
     return job;
   }
-  internal::MountJob publication_of(const std::string& name, const model::KubeletTarget& target) {
+  internal::MountJob publication_of(const std::string& name,
+                                    const filesystem::KubeletTarget& target) {
     internal::MountJob job;
     *job.mutable_publish()->mutable_device() = device(name);
     *job.mutable_publish()->mutable_target() = ipc::to_proto(target);
-    if (target.kind == model::TargetKind::kPodMount)
+    if (target.kind == filesystem::TargetKind::kPodMount)
       *job.mutable_publish()->mutable_staging() = ipc::to_proto(staging);
     return job;
   }
-  static internal::MountJob unmount_of(const model::KubeletTarget& target) {
+  static internal::MountJob unmount_of(const filesystem::KubeletTarget& target) {
     internal::MountJob job;
     *job.mutable_unmount()->mutable_kubelet_target() = ipc::to_proto(target);
     return job;
   }
 
-  const model::KubeletRoot root{.path = "/run/test-kubelet", .driver = "topolvm.io"};
-  const model::KubeletTarget staging{.kind = model::TargetKind::kStaging,
-                                     .volume = std::string(64, 'a')};
+  const filesystem::KubeletRoot root{.path = "/run/test-kubelet", .driver = "topolvm.io"};
+  const filesystem::KubeletTarget staging{.kind = filesystem::TargetKind::kStaging,
+                                          .volume = std::string(64, 'a')};
   // Destroyed after the mounts of this object.
   MountStage mounts;
 };

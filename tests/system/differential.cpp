@@ -6,8 +6,8 @@
 #include <chrono>
 #include <thread>
 
-#include "lvmd/report/report_reader.hpp"
-#include "lvmd/state/vg_reader.hpp"
+#include "lvmd/lvm/report/report_reader.hpp"
+#include "lvmd/lvm/state/vg_reader.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::system_tests {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "lvmd/model/vg_access.hpp"
+#include "lvmd/model/vg_devices.hpp"
 #include "lvmd/model/volume_group.hpp"
 
 namespace lvmd::system_tests {

@@ -1,4 +1,4 @@
-// Places in lvmd where a process is held up, to be looked at or killed (lvmd/base/failpoint.hpp).
+// Places in lvmd where a process is held up, to be looked at or killed (lib/base/failpoint.hpp).
 #pragma once
 
 #include <string>

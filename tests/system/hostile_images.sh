@@ -13,10 +13,11 @@ attach() { loop=$(losetup -f --show "$@" "$image"); }
 
 # With another directory of devices, LVM accepts the name of an active group.
 volume_group() {
-  local only="devices{dir=\"$directory\"} backup{backup=0 archive=0} global{activation=0}"
   attach "${@:2}"
-  vgcreate -q --devices "$loop" --config "$only" -s 512k "$1" "$loop"
-  lvcreate -q --devices "$loop" --config "$only" -an -Zn -Wn -l 1 -n inner "$1"
+  local only="devices{dir=\"$directory\" use_devicesfile=0 global_filter=[\"a|^$loop\$|\",\"r|.|\"]}
+              backup{backup=0 archive=0} global{activation=0}"
+  vgcreate -q --config "$only" -s 512k "$1" "$loop"
+  lvcreate -q --config "$only" -an -Zn -Wn -l 1 -n inner "$1"
   losetup -d "$loop"
 }
 image_lvm_same_name() { volume_group "$group"; }

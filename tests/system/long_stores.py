@@ -43,7 +43,7 @@ class Stores(unittest.TestCase):
         return self.node.shell(f"{given} restic --json {words}")
 
     def check(self, kind: str, location: str, environment: dict[str, str]) -> None:
-        """Backs up and restores. Stores the folder above the volume, because restic does not
+        """Backs up and restores. Stores the directory above the volume, because restic does not
         restore the metadata of the snapshot's root."""
         self.node.shell(_MAKE.format(kind=kind))
         there, back = f"/run/case/{kind}", f"/run/case/{kind}-back"

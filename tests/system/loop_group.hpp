@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/model/vg_access.hpp"
+#include "lvmd/model/vg_devices.hpp"
 
 namespace lvmd::system_tests {
 

@@ -41,7 +41,7 @@ executable(
   cpp_args: test_args,
   cpp_pch: catch_pch,
   override_options: test_options,
-  dependencies: [contract_cases_dep, lvm_dep, mounter_dep, state_dep, fmt_dep],
+  dependencies: [contract_cases_dep, lvm_command_dep, mounter_dep, state_dep, fmt_dep],
   install: true,
   install_dir: libexecdir / 'tests',
 )

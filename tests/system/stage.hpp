@@ -15,7 +15,7 @@ inline constexpr const char* kReadOnlySocket = "/run/topolvm/lvmd-ro.sock";
 // program, with the reason on stderr, when that can't be done: without it no case says anything.
 void set_the_stage(const std::string& more = {});
 
-// The pids of the processes with this command line below lvmd's folder: "lvmd-server" or
+// The pids of the processes with this command line below lvmd's directory: "lvmd-server" or
 // "lvmd-worker vg_thick".
 [[nodiscard]] std::vector<int> pids_of(const std::string& process);
 // The pid of one of them; 0 when none runs.

@@ -1,7 +1,7 @@
 // Groups that LVM doesn't let this host use, or lets it use in a way of its own.
 #include <fmt/format.h>
 
-#include "lvmd/state/vg_reader.hpp"
+#include "lvmd/lvm/state/vg_reader.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/system/differential.hpp"
 #include "tests/system/loop_group.hpp"

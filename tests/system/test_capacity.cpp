@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/lvm/lvm_session.hpp"
-#include "lvmd/model/available.hpp"
+#include "lvmd/lvm/command/lvm_session.hpp"
+#include "lvmd/model/capacity/available.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/system/loop_group.hpp"
 #include "tests/system/served_group.hpp"
@@ -174,7 +174,7 @@ void check_offers(Pvs pvs, unsigned seed, int rounds) {
       }
       const bool exact = words.empty() || (pvs == Pvs::kEmpty && layout.policy != "anywhere");
       const std::uint64_t most =
-          exact ? extents : model::possible_size(state, layout).value / kExtent;
+          exact ? extents : model::max_possible_size(state, layout).value / kExtent;
       // If only a mirror's log lacks space, lvcreate does not fail, but makes the volume too small.
       const std::uint64_t needed = (most / row + 1) * layout.areas() + layout.logs;
       if (layout.logs == 0 || needed <= free_of(state))

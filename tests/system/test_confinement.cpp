@@ -64,7 +64,7 @@ TEST_CASE("without memory the server goes first and a worker last [P-RUN-21]", "
   CHECK(score_of(std::stoi(output_of("systemctl show -P MainPID lvmd.service"))) == "-900");
 }
 
-TEST_CASE("the kernel gives lvmd's processes no huge pages [P-RUN-29]", "[system]") {
+TEST_CASE("the kernel gives lvmd's processes no huge pages", "[system]") {
   // khugepaged would use the memory again that they have returned.
   REQUIRE(output_of("cat /sys/kernel/mm/transparent_hugepage/enabled") == "[always] madvise never");
   CHECK(status_of(std::stoi(output_of("systemctl show -P MainPID lvmd.service")), "THP_enabled") ==
@@ -76,7 +76,7 @@ TEST_CASE("the kernel gives lvmd's processes no huge pages [P-RUN-29]", "[system
   }
 }
 
-TEST_CASE("lvmd has no higher priority than other services [P-RUN-28]", "[system]") {
+TEST_CASE("lvmd has no higher priority than other services", "[system]") {
   const auto nice_of = [](const std::string& program) {
     return output_of("ps -o ni= -p " + std::to_string(pid_of(program)) + " | xargs");
   };
@@ -97,10 +97,10 @@ TEST_CASE("what credentials pass through leaves no core and is nobody's to read 
   for (const int pid : {supervisor, pid_of("lvmd-server")}) {
     CAPTURE(pid);
     REQUIRE(pid != 0);
-    const std::string folder = "/proc/" + std::to_string(pid);
+    const std::string directory = "/proc/" + std::to_string(pid);
     // A process that isn't dumpable has its files in root's name, whatever user it is.
-    CHECK(output_of("stat -c %u " + folder + "/environ") == "0");
-    CHECK(output_of("awk '/Max core file size/ {print $5, $6}' " + folder + "/limits") == "0 0");
+    CHECK(output_of("stat -c %u " + directory + "/environ") == "0");
+    CHECK(output_of("awk '/Max core file size/ {print $5, $6}' " + directory + "/limits") == "0 0");
   }
 }
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/base/error.hpp"
+#include "lib/base/error.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/mount_stage.hpp"
@@ -125,7 +125,7 @@ TEST_CASE("csi without its sockets stops the start, naming path and unit [P-CSI-
   const Done restarted = shell("systemctl restart lvmd.service");
   const std::string journal = output_of("journalctl -u lvmd.service --no-pager -n 30 -o cat");
   CHECK(restarted.exit_code != 0);
-  CHECK(journal.find(std::string{"a socket of csi is "} + kCsiSocket +
+  CHECK(journal.find(std::string{"the path of a CSI socket is "} + kCsiSocket +
                      ", but systemd listens on") != std::string::npos);
   CHECK(journal.find("enable lvmd-csi.socket") != std::string::npos);
 }
@@ -232,10 +232,10 @@ TEST_CASE("a pod gets the device of a raw block volume [P-CSI-22, P-CSI-39, P-CS
   Scratch scratch;
   const std::string name = scratch.name("thick");
   REQUIRE(scratch.client.create(create_request("thick", name, 8 * kMiB)).ok());
-  const std::string folder = "/var/lib/kubelet/plugins/kubernetes.io/csi/volumeDevices";
-  const std::string staging = folder + "/staging/pvc-2";
-  const std::string target = folder + "/publish/pvc-2/33-44";
-  must("mkdir -p -m 0750 " + staging + " " + folder + "/publish/pvc-2");
+  const std::string directory = "/var/lib/kubelet/plugins/kubernetes.io/csi/volumeDevices";
+  const std::string staging = directory + "/staging/pvc-2";
+  const std::string target = directory + "/publish/pvc-2/33-44";
+  must("mkdir -p -m 0750 " + staging + " " + directory + "/publish/pvc-2");
   const std::string volume = "\"volume_id\": \"" + name + "\"";
   const std::string staged = volume + ", \"staging_target_path\": \"" + staging + "\"";
   const std::string capability =

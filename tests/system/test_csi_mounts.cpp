@@ -132,7 +132,7 @@ TEST_CASE("nothing is mounted when a raw block volume is staged [P-CSI-36]", "[s
   const std::string name = stage.mounts.volume();
   auto job = stage.staging_of(name);
   *job.mutable_stage()->mutable_target() = ipc::to_proto(
-      model::KubeletTarget{.kind = model::TargetKind::kBlockStaging, .volume = "pv-1"});
+      filesystem::KubeletTarget{.kind = filesystem::TargetKind::kBlockStaging, .volume = "pv-1"});
   const auto reply = stage.run(job);
   REQUIRE(reply.has_mounts());
   CHECK(reply.mounts().mounts().empty());
@@ -228,8 +228,8 @@ TEST_CASE("a copy of an xfs is staged beside it, also if it is no snapshot [P-CS
   static_cast<void>(mount_in(stage.run(stage.staging_of(name, "xfs"))));
   // The jobs of this program do not say that the copy is a snapshot.
   const std::string copy = stage.mounts.snapshot(name, "rw");
-  const model::KubeletTarget target{.kind = model::TargetKind::kStaging,
-                                    .volume = std::string(64, 'b')};
+  const filesystem::KubeletTarget target{.kind = filesystem::TargetKind::kStaging,
+                                         .volume = std::string(64, 'b')};
   must("mkdir -p " + stage.path(target));
   auto job = stage.staging_of(copy);
   *job.mutable_stage()->mutable_target() = ipc::to_proto(target);

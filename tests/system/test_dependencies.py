@@ -46,7 +46,7 @@ class Dependencies(unittest.TestCase):
         self.assertEqual(self.node.shell("find /var/lib/lvmd/intents -type f ! -name '#*'"), "")
 
     def tmpfs(self, folder: str) -> None:
-        """Puts the content of the folder on a separate small file system."""
+        """Puts the content of the directory on a separate small file system."""
         self.node.shell(f"mkdir -p {folder} /run/case; rm -rf /run/case/keep; "
                         f"cp -a {folder} /run/case/keep; mount -t tmpfs -o size=1M none {folder}; cp -a /run/case/keep/. {folder}")
         self.addCleanup(self.node.shell, f"umount {folder}")
@@ -176,7 +176,7 @@ class Dependencies(unittest.TestCase):
         """[P-CREATE-11, P-HEALTH-7]: health reports the reason, and no process is replaced."""
         worker = self.node.shell("pgrep -x lvmd-worker")
         self.begin_to_replace_a_volume()
-        self.node.shell("until lvmd health | grep 'udev, removals before'; do "
+        self.node.shell("until lvmd health | grep 'udev before creating'; do "
                         "test ! -e /run/case/create || exit 1; sleep 0.2; done")
         self.assertEqual(self.node.call("GetLVList", device_class="thick").code, "OK")
         self.assertEqual(self.node.end("create").code, "OK")
@@ -188,7 +188,7 @@ class Dependencies(unittest.TestCase):
 
     @pytest.mark.long
     def test_growths_while_udevd_handles_no_events(self) -> None:
-        """[P-RUN-28]: a growth waits for udev when udev has many events to handle, but not for
+        """A growth waits for udev when udev has many events to handle, but not for
         long if udev handles none."""
         self.node.must("CreateLV", name="new", device_class="thick", size_bytes=8 * MIB)
         self.stop_events()
@@ -196,7 +196,7 @@ class Dependencies(unittest.TestCase):
         for size in range(16, 16 + 20 * 8, 8):
             self.node.must("ResizeLV", name="new", device_class="thick", size_bytes=size * MIB)
         notices = self.node.shell(f"journalctl -u lvmd --since @{begin} -o cat | "
-                                  "grep -c 'udev has 17 events to handle' || true")
+                                  "grep -c 'udev has 17 pending events' || true")
         self.assertEqual(notices, "1")
         self.node.shell("udevadm control --start-exec-queue; udevadm settle")
         self.node.must("RemoveLV", name="new", device_class="thick")

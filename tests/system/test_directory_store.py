@@ -1,4 +1,4 @@
-"""lvmd-reconciler on a folder of manifests, on a node. The ids in brackets are rules of
+"""lvmd-reconciler on a directory of manifests, on a node. The ids in brackets are rules of
 docs/reconciler.md."""
 
 from __future__ import annotations

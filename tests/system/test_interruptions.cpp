@@ -9,7 +9,7 @@
 #include <functional>
 #include <thread>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
@@ -27,8 +27,8 @@ constexpr const char* kIntents = "/var/lib/lvmd/intents/vg_thick";
 
 std::size_t open_intents() {
   std::size_t count = 0;
-  for (const char* const folder : {"new", "present"})
-    for (const auto& record : fs::directory_iterator{fs::path{kIntents} / folder})
+  for (const char* const directory : {"new", "present"})
+    for (const auto& record : fs::directory_iterator{fs::path{kIntents} / directory})
       count += record.is_regular_file() ? 1 : 0;
   return count;
 }

@@ -6,9 +6,9 @@
 #include <chrono>
 #include <random>
 
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/metadata/device_scan.hpp"
-#include "lvmd/state/pool_monitoring.hpp"
+#include "lib/base/unique_fd.hpp"
+#include "lvmd/lvm/metadata/device_scan.hpp"
+#include "lvmd/lvm/state/pool_monitoring.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/system/differential.hpp"
 #include "tests/system/loop_group.hpp"

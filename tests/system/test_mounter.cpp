@@ -91,7 +91,7 @@ TEST_CASE("a mounter is where PID 1 is, with what mounting needs and no more [P-
   CHECK((worker & ((1ULL << 18U) | (1ULL << 19U))) == 0);
 }
 
-TEST_CASE("mounters wait for the next jobs, which need no new ones [P-MOUNT-24]", "[.][long]") {
+TEST_CASE("mounters wait for the next jobs, which need no new ones", "[.][long]") {
   MountStage stage;
   const std::string name = stage.volume();
   const std::string other = stage.volume();

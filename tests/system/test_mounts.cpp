@@ -167,19 +167,19 @@ TEST_CASE("a target is not reached through symbolic links [P-MOUNT-2]", "[system
 TEST_CASE("what is in a target is not covered by a mount [P-MOUNT-15]", "[system]") {
   MountStage stage;
   const std::string name = stage.volume();
-  const std::string folder = at("not-empty");
-  must("mkdir -p " + folder + " && echo kept > " + folder + "/.file");
+  const std::string directory = at("not-empty");
+  must("mkdir -p " + directory + " && echo kept > " + directory + "/.file");
   auto request = request_for(name, "ext4");
-  request.set_target(folder);
+  request.set_target(directory);
   const auto refused = [&] {
     const auto answer = stage.client().mount(request);
     INFO(answer.message);
     CHECK(answer.code == Code::kFailedPrecondition);
     CHECK(answer.reason == "TARGET_NOT_EMPTY");
-    CHECK(answer.metadata.at("target") == folder);
+    CHECK(answer.metadata.at("target") == directory);
     CHECK(answer.says("would hide \".file\" in it"));
-    CHECK(host_sees(folder, "FSTYPE").empty());
-    CHECK(output_of("cat " + folder + "/.file") == "kept");
+    CHECK(host_sees(directory, "FSTYPE").empty());
+    CHECK(output_of("cat " + directory + "/.file") == "kept");
   };
   refused();
   // Nothing was made on the volume either.
@@ -191,20 +191,20 @@ TEST_CASE("what is in a target is not covered by a mount [P-MOUNT-15]", "[system
   request.set_bind_from(mount.target());
   refused();
 
-  // A folder in which another volume is mounted.
-  must("rm " + folder + "/.file");
+  // A directory in which another volume is mounted.
+  must("rm " + directory + "/.file");
   auto below = request_for(stage.volume(), "ext4");
-  below.set_target(folder + "/.file");
+  below.set_target(directory + "/.file");
   static_cast<void>(mounted(stage.client(), below));
   const auto covering = stage.client().mount(request);
   CHECK(covering.reason == "TARGET_NOT_EMPTY");
-  REQUIRE(stage.client().unmount(unmount_of(folder + "/.file")).ok());
+  REQUIRE(stage.client().unmount(unmount_of(directory + "/.file")).ok());
 
   // Empty it is mounted on, and the same again is the same mount.
-  CHECK(mounted(stage.client(), request).target() == folder);
-  must("touch " + folder + "/new");
-  CHECK(mounted(stage.client(), request).target() == folder);
-  REQUIRE(stage.client().unmount(unmount_of(folder)).ok());
+  CHECK(mounted(stage.client(), request).target() == directory);
+  must("touch " + directory + "/new");
+  CHECK(mounted(stage.client(), request).target() == directory);
+  REQUIRE(stage.client().unmount(unmount_of(directory)).ok());
 }
 
 TEST_CASE("another mount at a target stays, and so does another kind [P-MOUNT-8]", "[system]") {

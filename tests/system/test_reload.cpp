@@ -119,7 +119,7 @@ TEST_CASE("volumes of a class that is gone show in health [P-RELOAD-2]", "[syste
       return shell("lvmd health")
                  .output.find(
                      "vg/vg_thick: SERVING (volume group vg_thick has "
-                     "volumes of classes") != std::string::npos;
+                     "volumes of device classes") != std::string::npos;
     }));
     CHECK(journal_since(here).find("1 of device class thin") != std::string::npos);
     CHECK(scratch.client.list("renamed").ok());

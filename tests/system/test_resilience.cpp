@@ -116,7 +116,7 @@ TEST_CASE("a restart refuses no connection [P-SOCK-7]", "[system]") {
   CHECK(answers > 0);
 }
 
-TEST_CASE("systemd starts a unit while changes follow one another [P-RUN-28]", "[.][long]") {
+TEST_CASE("systemd starts a unit while changes follow one another", "[.][long]") {
   // Hosts have logind. systemd reports each new device to it, which is more work for systemd.
   must("systemctl unmask --quiet systemd-logind.service && systemctl start systemd-logind.service");
   Scratch scratch;
@@ -142,7 +142,7 @@ TEST_CASE("systemd starts a unit while changes follow one another [P-RUN-28]", "
 }
 
 // A worker that does not know which events udev has handled can wait in vain, for 15 s at most.
-TEST_CASE("a worker without work loses no message of kernel and udev [P-RUN-28]", "[.][long]") {
+TEST_CASE("a worker without work loses no message of kernel and udev", "[.][long]") {
   // Other cases stop udevd.
   must("systemctl restart lvmd.service");
   Scratch scratch;

@@ -14,6 +14,11 @@ from .tenant_node import IMAGES, TenantNode, host_state, make_images
 _DISK = "/dev/disk/by-id/virtio-data"
 
 
+def _only(device: str) -> str:
+    """An option that hides all other devices from a command. LVM 2.03.11 has no --devices."""
+    return f"""--config 'devices{{use_devicesfile=0 global_filter=["a|^{device}$|","r|.|"]}}'"""
+
+
 class TenantBytes(unittest.TestCase):
     """The volumes of a case stay, because they must not disturb the next one."""
 
@@ -39,7 +44,7 @@ class TenantBytes(unittest.TestCase):
     def make_second_group(self, device: str) -> None:
         self.addCleanup(self.node.shell, f"wipefs -qa {device}; systemctl stop lvmd.service; "
                         "lvmd accept-volume-group vg_absent; systemctl start lvmd.service")
-        self.node.shell(f"vgcreate -q --devices {device} vg_absent {device}")
+        self.node.shell(f"vgcreate -q {_only(device)} vg_absent {device}")
 
     def setUp(self) -> None:
         self.node.await_health("vg_a: SERVING")
@@ -62,7 +67,7 @@ class TenantBytes(unittest.TestCase):
         """[P-STATE-11]"""
         self.make_second_group(f"{_DISK}1")
         self.node.await_health("vg_absent: SERVING")
-        self.node.shell(f"wipefs -qa {_DISK}1 && vgcreate -q --devices {_DISK}1 vg_absent {_DISK}1")
+        self.node.shell(f"wipefs -qa {_DISK}1 && vgcreate -q {_only(_DISK + '1')} vg_absent {_DISK}1")
         self.node.await_health("lvmd accept-volume-group vg_absent")
         refused = self.node.call("CreateLV", name="new", device_class="absent", size_bytes=4 << 20)
         self.assertEqual(refused.code, "UNAVAILABLE", refused)
@@ -89,7 +94,7 @@ class TenantBytes(unittest.TestCase):
     def test_a_group_on_a_volume_of_the_host(self) -> None:
         """[P-STATE-10]"""
         self.make_second_group(self.node.shell(
-            f"lvcreate -qq -y --devices {_DISK}0 -L 16M -n own --addtag lvmd.v1:fs=ext4 vg_a && "
+            f"lvcreate -qq -y {_only(_DISK + '0')} -L 16M -n own --addtag lvmd.v1:fs=ext4 vg_a && "
             "losetup -f --show /dev/vg_a/own").split()[-1])
         self.node.await_health("vg_absent: SERVING")
 

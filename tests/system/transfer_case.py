@@ -49,7 +49,7 @@ class TransferCase(unittest.TestCase):
 
 
 class RepositoryCase(TransferCase):
-    """For cases about what a repository in a local folder contains."""
+    """For cases about what a repository in a local directory contains."""
 
     def used(self, target: Target) -> int:
         """In bytes."""

@@ -114,7 +114,7 @@ class TransferNode(Node):
 
     @contextmanager
     def writer(self, folder: str) -> Iterator[None]:
-        """In the context, a program writes into `folder` all the time."""
+        """In the context, a program writes into `directory` all the time."""
         script = ("n=0; while :; do n=$((n + 1)); head -c 300k /dev/urandom >written-$((n % 20)); "
                   "mkdir -p moved-$((n % 7)); mv written-$((n % 20)) moved-$((n % 7))/; sync .; "
                   "sleep 0.2; done")

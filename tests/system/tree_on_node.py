@@ -17,7 +17,7 @@ class Trees:
             node.write(path, Path(str(module.__file__)).read_text(encoding="utf-8"))
 
     def make(self, folder: str, hole_mib: int = 32) -> None:
-        """Creates an odd tree in `folder`."""
+        """Creates an odd tree in `directory`."""
         self._node.shell(f"python3 {_ODD} tree '{folder}' {hole_mib}")
 
     def make_blocks(self, device: str) -> None:

@@ -51,7 +51,7 @@ CLANG = Variant("clang", "clang++-19",
                 ("base", "build", "full"))
 
 _SANITIZED = (*_UNITY, "-Doptimization=g")
-_TESTS = ("tests/unit/unit-tests", "tests/rpc/rpc-tests", "lvmd/lvmd-server")
+_TESTS = ("tests/unit/unit-tests", "tests/rpc/rpc-tests", "lvmd/programs/lvmd-server")
 # A finding of a sanitizer ends the program. Warnings are not errors here, because instrumented code
 # causes additional ones. The other builds check warnings.
 ADDRESS = Variant(

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/filesystem/paths/kubelet_target.hpp"
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/model/kubelet_target.hpp"
 #include "lvmd/mounts/launcher/mount_job.hpp"
 #include "lvmd/mounts/launcher/mounters.hpp"
 
@@ -21,12 +21,11 @@ namespace {
 // Longer than the time from staging a volume to publishing it.
 constexpr std::chrono::seconds kRefillDelay{1};
 
-// Absent: lvmd is no CSI driver.
-std::optional<model::KubeletRoot> kubelet_root(const config::Config& config) {
+std::optional<filesystem::KubeletRoot> kubelet_root(const config::Config& config) {
   if (!config.csi) return std::nullopt;
-  return model::KubeletRoot{.path = config.csi->kubelet_root,
-                            .driver = config.csi->driver_name,
-                            .extra_mount_options = config.csi->extra_mount_options};
+  return filesystem::KubeletRoot{.path = config.csi->kubelet_root,
+                                 .driver = config.csi->driver_name,
+                                 .extra_mount_options = config.csi->extra_mount_options};
 }
 
 class SupervisorModule final : public supervisor::Module {
@@ -58,14 +57,14 @@ class SupervisorModule final : public supervisor::Module {
       frame.mutable_mounter_started()->set_number(request.number());
       fds.push_back(mounter->fd());
     } else {
-      log::warning(fmt::format("no mounter is started: {}", mounter.error().message));
+      log::warning(fmt::format("cannot start lvmd-mounter: {}", mounter.error().message));
       frame.mutable_mounter_refused()->set_number(request.number());
       *frame.mutable_mounter_refused()->mutable_error() = ipc::to_proto(mounter.error());
     }
     // If the server has ended, no caller waits for the reply; the mounter finishes the job.
     host_.send_to_server(frame, fds);
-    // Not at once, because starting processes would slow down this job and the next ones. A host
-    // that never mounts keeps no mounter.
+    // The refill is delayed because starting processes would slow down this job and the next ones.
+    // A host that never mounts keeps no idle mounter.
     if (mounter) refill_due_ = supervisor::Clock::now() + kRefillDelay;
     return true;
   }
@@ -73,7 +72,7 @@ class SupervisorModule final : public supervisor::Module {
   void stop() override {
     stopping_ = true;
     refill_due_.reset();
-    mounters_.stop_waiting();
+    mounters_.stop_idle();
   }
 
   [[nodiscard]] std::optional<supervisor::Clock::time_point> next_due() const override {
@@ -100,7 +99,7 @@ class SupervisorModule final : public supervisor::Module {
   supervisor::Host& host_;
   const std::vector<std::string> roots_;
   std::vector<std::string> volume_groups_;
-  const std::optional<model::KubeletRoot> kubelet_;
+  const std::optional<filesystem::KubeletRoot> kubelet_;
   Mounters mounters_;
   std::optional<supervisor::Clock::time_point> refill_due_;
   bool stopping_ = false;

@@ -1,4 +1,4 @@
-// The mounters as a module of the supervisor.
+// The supervisor module that starts an lvmd-mounter process for each mount job of lvmd-server.
 #pragma once
 
 #include <memory>
@@ -7,7 +7,7 @@
 
 namespace lvmd::mounts {
 
-// An Error names the program or the folder that is missing. `host` must outlive the module.
+// Fails if the lvmd-mounter executable cannot be opened. `host` must outlive the module.
 [[nodiscard]] Result<std::unique_ptr<supervisor::Module>> make_supervisor_module(
     const supervisor::ModuleContext& context, supervisor::Host& host);
 

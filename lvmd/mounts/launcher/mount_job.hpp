@@ -1,4 +1,5 @@
-// Checks the server's jobs for mounters again, in the process that starts the mounters.
+// Validates mount jobs: the mounts, unmounts and other operations that lvmd-server requests. The
+// supervisor checks each job again, because it does not trust the unprivileged lvmd-server.
 #pragma once
 
 #include <optional>
@@ -6,22 +7,23 @@
 #include <string>
 
 #include "internal/mount.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/model/kubelet_target.hpp"
+#include "lib/base/result.hpp"
+#include "lvmd/filesystem/paths/kubelet_target.hpp"
 
 namespace lvmd::mounts {
 
 // What the configuration permits a job to use.
 struct JobLimits {
+  // The directories below which lvmd may mount volumes: mount-roots in lvmd.yaml.
   std::span<const std::string> roots;
   std::span<const std::string> volume_groups;
-  // Absent: lvmd is no CSI driver.
-  std::optional<model::KubeletRoot> kubelet{};
+  // Nullopt if the CSI driver is disabled.
+  std::optional<filesystem::KubeletRoot> kubelet{};
 };
 
-// The job with the limits' roots as its own. InvalidArgument if it has no operation, or names
-// another volume group, a target outside the roots that is not a target of kubelet, or a file
-// system or option that lvmd does not support. Pure.
+// Returns a copy of the job with the mount roots and kubelet's root from `limits`. Returns
+// InvalidArgument if the job has no operation, or names a volume group, target, file system or
+// mount option that is not permitted. Pure.
 [[nodiscard]] Result<internal::MountJob> checked_mount_job(const internal::MountJob& job,
                                                            const JobLimits& limits);
 

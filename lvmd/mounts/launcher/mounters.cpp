@@ -5,8 +5,8 @@
 
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/supervisor/child.hpp"
 #include "lvmd/supervisor/sandbox.hpp"
@@ -16,18 +16,18 @@ namespace lvmd::mounts {
 Result<ipc::Channel> Mounters::start(const internal::MountJob& job) {
   if (running_.size() >= kMaxMounters)
     return fail(Code::kUnavailable,
-                "{} mounts are under way, which is the limit: try again when one has ended",
+                "{} mount operations are in progress, which is the limit: try again later",
                 running_.size())
         .because(reason::kTooManyMounters)
         .with(key::kLimit, kMaxMounters);
   internal::MountJob versioned = job;
   versioned.set_version(std::string{ipc::version()});
-  while (!waiting_.empty()) {
-    supervisor::Child child = std::move(waiting_.back());
-    waiting_.pop_back();
+  while (!idle_.empty()) {
+    supervisor::Child child = std::move(idle_.back());
+    idle_.pop_back();
     running_.push_back(child.pid);
     if (child.control.send(versioned)) return std::move(child.control);
-    // Something has killed it: reap() logs that. Another one takes its place.
+    // The idle mounter was killed, which reap() logs. Try the next one.
   }
   ASSIGN_OR_RETURN(auto child, spawn());
   running_.push_back(child.pid);
@@ -36,19 +36,19 @@ Result<ipc::Channel> Mounters::start(const internal::MountJob& job) {
 }
 
 void Mounters::refill() {
-  while (waiting_.size() < kWaitingMounters) {
+  while (idle_.size() < kIdleMounters) {
     auto child = spawn();
     if (!child) {
-      log::warning(fmt::format("no mounter is started ahead: {}", child.error().message));
+      log::warning(fmt::format("cannot start a spare lvmd-mounter: {}", child.error().message));
       return;
     }
-    waiting_.push_back(std::move(*child));
+    idle_.push_back(std::move(*child));
   }
 }
 
-void Mounters::stop_waiting() {
-  for (const supervisor::Child& child : waiting_) running_.push_back(child.pid);
-  waiting_.clear();
+void Mounters::stop_idle() {
+  for (const supervisor::Child& child : idle_) running_.push_back(child.pid);
+  idle_.clear();
 }
 
 void Mounters::reap() {
@@ -64,7 +64,7 @@ void Mounters::reap() {
     return true;
   };
   std::erase_if(running_, has_ended);
-  std::erase_if(waiting_, [&](const supervisor::Child& child) { return has_ended(child.pid); });
+  std::erase_if(idle_, [&](const supervisor::Child& child) { return has_ended(child.pid); });
 }
 
 Result<supervisor::Child> Mounters::spawn() const {

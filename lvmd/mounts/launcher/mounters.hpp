@@ -1,6 +1,5 @@
-// The mounters: children that do one job each, and are not started again. To load its libraries
-// takes a mounter longer than most jobs, so some that have done so wait for the next jobs
-// [P-MOUNT-24].
+// The supervisor's pool of mounters. A mounter (lvmd-mounter) is a child process that runs one job
+// and exits. Starting one takes longer than most jobs, so the pool keeps a few idle ones ready.
 #pragma once
 
 #include <sys/types.h>
@@ -10,43 +9,42 @@
 #include <vector>
 
 #include "internal/mount.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/supervisor/child.hpp"
 
 namespace lvmd::mounts {
 
-// Limits the mounters that hang in the kernel; the others end soon.
+// Limits how many mounters can hang in the kernel.
 inline constexpr std::size_t kMaxMounters = 16;
-// A pod starts with two jobs for each volume: one stages it, and one publishes it.
-inline constexpr std::size_t kWaitingMounters = 2;
+// A starting pod needs two jobs for each volume: one stages it, and one publishes it.
+inline constexpr std::size_t kIdleMounters = 2;
 
-// One thread. The destructor ends the waiting mounters. It does not end those that have a job: a
-// mount must not be interrupted.
+// Not thread-safe. The destructor stops the idle mounters. It leaves the busy ones running, because
+// a mount must not be interrupted.
 class Mounters {
  public:
   explicit Mounters(supervisor::ProgramFile program) : program_(std::move(program)) {}
 
-  // Gives the job to a waiting mounter, or to a new one. Returns the channel on which it replies.
-  // Unavailable while kMaxMounters have a job.
+  // Sends the job to an idle or new mounter, and returns the channel on which the mounter replies.
+  // Returns Unavailable while kMaxMounters are busy.
   [[nodiscard]] Result<ipc::Channel> start(const internal::MountJob& job);
 
-  // Starts mounters until kWaitingMounters wait. Logs an error: the next start() has it, too.
+  // Starts mounters until kIdleMounters are idle. Only logs errors, because start() retries.
   void refill();
 
-  // Ends the mounters that wait.
-  void stop_waiting();
+  void stop_idle();
 
-  // Reaps the mounters that have ended.
+  // Reaps the mounters that have exited. Call it on SIGCHLD.
   void reap();
 
  private:
   [[nodiscard]] Result<supervisor::Child> spawn() const;
 
   supervisor::ProgramFile program_;
-  // The mounters that have a job, and those that end because they will get none.
+  // The busy mounters, and the idle ones that were stopped but not yet reaped.
   std::vector<pid_t> running_;
-  std::vector<supervisor::Child> waiting_;
+  std::vector<supervisor::Child> idle_;
 };
 
 }  // namespace lvmd::mounts

@@ -7,14 +7,14 @@
 
 #include <cerrno>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 
 namespace lvmd::mounts::mounter {
 
 // Uses the new mount API because mount(2) needs two calls for a read-only bind mount: between them
 // the mount is writable, and it stays writable when this process is killed there. glibc
 // has functions for these system calls only since 2.36.
-Status bind(int from, int to, const mounts::BindAttributes& attributes) {
+Status bind(int from, int to, const filesystem::BindAttributes& attributes) {
   const UniqueFd tree{static_cast<int>(
       ::syscall(SYS_open_tree, from, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH))};
   if (!tree) return fail_errno(errno, "open_tree");

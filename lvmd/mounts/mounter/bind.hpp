@@ -1,14 +1,14 @@
-// Bind mounts.
+// Creates bind mounts with the file descriptor-based mount API of Linux.
 #pragma once
 
-#include "lvmd/base/result.hpp"
-#include "lvmd/mounts/table/mount_options.hpp"
+#include "lib/base/result.hpp"
+#include "lvmd/filesystem/mount_table/mount_arguments.hpp"
 
 namespace lvmd::mounts::mounter {
 
-// Mounts what `from` refers to at `to` as well: the root of a mount at a directory, or a device
-// node at a file. Both are descriptors; O_PATH is enough. The attributes are set before the new
-// mount becomes visible. NotFound when `to` was removed.
-[[nodiscard]] Status bind(int from, int to, const mounts::BindAttributes& attributes);
+// Bind-mounts `from` at `to`: either the root of a mount at a directory, or a device node at a
+// file. Both are file descriptors, and O_PATH is enough. Sets the attributes before the new mount
+// becomes visible. Returns NotFound if `to` was removed.
+[[nodiscard]] Status bind(int from, int to, const filesystem::BindAttributes& attributes);
 
 }  // namespace lvmd::mounts::mounter

@@ -1,36 +1,40 @@
-// Identifies the content of a volume and formats a blank one.
+// Prepares a volume for mounting: identifies its file system, creates one, or checks it.
 #pragma once
 
 #include <chrono>
 #include <string>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/mounts/mounter/volume.hpp"
 
 namespace lvmd::mounts::mounter {
 
-// A mounter that dies can leave a mkfs program behind, which holds the device exclusively until it
-// ends. It usually ends within this time.
-inline constexpr std::chrono::seconds kFormatPatience{20};
-inline constexpr std::chrono::milliseconds kFormatInterval{100};
+// How long to wait for a busy device, and how often to retry. If lvmd-mounter dies, its mkfs or
+// fsck process can keep running and hold the device exclusively.
+inline constexpr std::chrono::seconds kBusyDeviceTimeout{20};
+inline constexpr std::chrono::milliseconds kBusyDeviceRetryInterval{100};
 
 struct ContentSpec {
-  // The required file system type. Empty: any type that lvmd can mount.
+  // The required file system type. If empty, any supported type is accepted.
   std::string fs_type;
-  // The type of the file system to create on a blank volume. Empty: create none.
+  // The file system type to create on a blank volume. If empty, the volume is not formatted.
   std::string format_as{};
 };
 
 struct Content {
   std::string fs_type;
-  // This call has created the file system.
+  // True if mountable_content() has just created the file system.
   bool is_new = false;
 };
 
-// Returns the file system on the volume. When the volume is blank and
-// `spec.format_as` is set, creates a file system first [P-MOUNT-4, P-MOUNT-7]. FailedPrecondition,
-// with the content found, when lvmd cannot mount it or its type is not `spec.fs_type`. The caller
-// holds the lock of the volume. Blocks the calling thread.
+// Returns the file system on the volume. First formats a blank volume if `spec.format_as` is set
+// [P-MOUNT-4, P-MOUNT-7]. Returns FailedPrecondition, naming the content, if it is unsupported or
+// not `spec.fs_type`. The caller must hold the volume's lock. Blocks the calling thread.
 [[nodiscard]] Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& spec);
+
+// Runs fsck if the superblock requests it and the volume is writable [P-CSI-33]. Returns
+// FailedPrecondition if the repair fails, and Aborted if another process holds the device
+// exclusively. The volume must be unmounted and locked. Blocks until the check finishes.
+[[nodiscard]] Status check_before_mount(const OpenVolume& volume, std::string_view fs_type);
 
 }  // namespace lvmd::mounts::mounter

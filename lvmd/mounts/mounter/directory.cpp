@@ -13,7 +13,7 @@
 #include <system_error>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
@@ -28,8 +28,8 @@ constexpr mode_t kMode = 0755;
 constexpr mode_t kFileMode = 0600;
 constexpr int kFlags = O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
 
-Failure unusable(const std::string& path, std::string_view why) {
-  return fail(Code::kFailedPrecondition, "{} {}: lvmd mounts nothing there", path, why)
+Failure unusable(const std::string& path, std::string_view problem) {
+  return fail(Code::kFailedPrecondition, "{} {}: lvmd cannot use it for a mount", path, problem)
       .because(reason::kTargetUnusable)
       .with(key::kTarget, path);
 }
@@ -65,7 +65,7 @@ bool only_root_changes(const fs::path& path) {
   struct stat entry{};
   if (::stat(path.parent_path().c_str(), &parent) != 0 || ::lstat(path.c_str(), &entry) != 0)
     return false;
-  // The bits of the group also limit an ACL.
+  // The group permission bits are also the ACL mask.
   const bool others_write = (parent.st_mode & (S_IWGRP | S_IWOTH)) != 0;
   return parent.st_uid == 0 &&
          (!others_write || ((parent.st_mode & S_ISVTX) != 0 && entry.st_uid == 0));
@@ -77,7 +77,7 @@ Status check_link(const fs::path& link, int depth = 0) {
   std::error_code error;
   const fs::path target = fs::read_symlink(link, error);
   if (error || depth > kMaxDepth || !fs::exists(link, error))
-    return unusable(link, "is a symbolic link that leads nowhere");
+    return unusable(link, "is a dangling symbolic link");
   if (!only_root_changes(link))
     return unusable(link, "is a symbolic link that a user other than root can change");
   fs::path path = target.is_absolute() ? target.root_path() : link.parent_path();
@@ -100,7 +100,7 @@ Status check_link(const fs::path& link, int depth = 0) {
 
 Status check_links(const std::string& root, const std::string& directory) {
   fs::path path = root;
-  for (const std::string& part : model::path_parts(directory.substr(root.size()))) {
+  for (const std::string& part : filesystem::path_parts(directory.substr(root.size()))) {
     path /= part;
     if (std::error_code missing; fs::is_symlink(path, missing)) RETURN_IF_ERROR(check_link(path));
   }
@@ -116,25 +116,25 @@ Result<std::string> resolved_root(const std::string& root, Missing missing) {
               "cannot use mount root {}: {}", root, error.message());
 }
 
-Result<Entry> open_parent(const model::MountPlace& place, Missing missing) {
+Result<Entry> open_parent(const filesystem::MountTarget& mount_target, Missing missing) {
   const Missing missing_parent = missing == Missing::kCreateLast ? Missing::kLeave : missing;
-  Entry entry{.parent = {}, .name = {}, .fd = {}, .path = place.root};
+  Entry entry{.parent = {}, .name = {}, .fd = {}, .path = mount_target.root};
   // NotFound would mean for the caller that the volume does not exist.
   const auto not_there = [&](const Error& error) -> Failure {
     if (error.code == Code::kNotFound && missing == Missing::kCreateLast)
       return unusable(entry.path, "does not exist, and only kubelet creates it");
     return Failure{error};
   };
-  auto root = resolved_root(place.root, missing_parent);
+  auto root = resolved_root(mount_target.root, missing_parent);
   if (!root) return not_there(root.error());
   entry.path = std::move(*root);
   entry.parent.reset(::open(entry.path.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!entry.parent) return fail_errno(errno, entry.path);
-  for (const std::string& part : place.parts) {
+  for (const std::string& part : mount_target.parts) {
     if (!entry.name.empty()) {
       auto next = open_part(entry.parent.get(), entry.name, entry.path, missing_parent);
       if (!next) return not_there(next.error());
-      if (!place.crosses_mounts) RETURN_IF_ERROR(check_not_mounted(next->get(), entry.path));
+      if (!mount_target.crosses_mounts) RETURN_IF_ERROR(check_not_mounted(next->get(), entry.path));
       entry.parent = std::move(*next);
     }
     entry.name = part;
@@ -143,18 +143,18 @@ Result<Entry> open_parent(const model::MountPlace& place, Missing missing) {
   return entry;
 }
 
-Result<Entry> open_directory(const model::MountPlace& place, Missing missing) {
-  auto directory = open_parent(place, missing);
+Result<Entry> open_directory(const filesystem::MountTarget& mount_target, Missing missing) {
+  auto directory = open_parent(mount_target, missing);
   if (!directory) return directory;
   ASSIGN_OR_RETURN(directory->fd,
                    open_part(directory->parent.get(), directory->name, directory->path, missing));
   return directory;
 }
 
-Result<Entry> open_file(const model::MountPlace& place, Missing missing) {
+Result<Entry> open_file(const filesystem::MountTarget& mount_target, Missing missing) {
   constexpr int kOpen = O_PATH | O_NOFOLLOW | O_CLOEXEC;
   constexpr int kCreate = O_RDONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC;
-  auto file = open_parent(place, missing);
+  auto file = open_parent(mount_target, missing);
   if (!file) return file;
   const int parent = file->parent.get();
   UniqueFd fd{::openat(parent, file->name.c_str(), kOpen)};

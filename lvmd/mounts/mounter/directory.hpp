@@ -1,20 +1,18 @@
-// Directories and files below a root, reached without following symbolic links [P-MOUNT-2,
-// P-CSI-30].
+// Opens and creates mount points without following symbolic links [P-MOUNT-2, P-CSI-30]. Each lies
+// below a root: one of the mount-roots in lvmd.yaml, or one of kubelet's directories.
 //
-// Each part of the path is opened relative to the directory before it. A part has no '/', is
-// neither "." nor "..", and is not followed when it is a symbolic link, so the path cannot lead out
-// of the root even while other programs rename its parts. openat2(2) would do the same in one call,
-// but systemd makes it fail with ENOSYS in a unit with RestrictSUIDSGID=, which a drop-in can
-// set.
+// Each path component is opened relative to its parent and is never "." or "..", so the path cannot
+// escape from the root even while other processes rename directories. openat2(2) would do the same,
+// but it fails with ENOSYS if a systemd drop-in sets RestrictSUIDSGID=.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/model/mount_rules.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
+#include "lvmd/filesystem/paths/mount_rules.hpp"
 
 namespace lvmd::mounts::mounter {
 
@@ -29,41 +27,41 @@ struct Entry {
   std::string path;
 };
 
-// What happens to missing parts of a path. kCreateLast creates only the last part.
+// Which missing path components to create: all, only the last, or none.
 enum class Missing { kCreate, kCreateLast, kLeave };
 
-// Returns the root with its symbolic links resolved, as its path appears in the mount table.
-// Creates a missing root with Missing::kCreate; otherwise NotFound.
+// Returns the root with its symbolic links resolved, as it appears in the mount table. Creates a
+// missing root with Missing::kCreate, and returns NotFound otherwise.
 [[nodiscard]] Result<std::string> resolved_root(const std::string& root, Missing missing);
 
-// Checks the symbolic links between `root` and `directory`, which lies below it and need not exist.
-// FailedPrecondition if a link leads nowhere, or if a user other than root could change where it
-// leads.
+// Checks the symbolic links between `root` and its subdirectory `directory`, which need not exist.
+// Returns FailedPrecondition if a link is dangling, or if a non-root user could redirect it.
 [[nodiscard]] Status check_links(const std::string& root, const std::string& directory);
 
-// Opens the directory that contains the last part of the path. `fd` of the result is empty: the
-// last part may be missing or of any kind. Errors as those of open_directory().
-[[nodiscard]] Result<Entry> open_parent(const model::MountPlace& place, Missing missing);
+// Opens the parent of the last path component, which may be missing or of any type. Leaves `fd` of
+// the result empty. Returns the same errors as open_directory().
+[[nodiscard]] Result<Entry> open_parent(const filesystem::MountTarget& mount_target,
+                                        Missing missing);
 
-// Opens a directory below a root. Creates missing parts, or fails: NotFound with Missing::kLeave,
-// FailedPrecondition with kCreateLast when another part than the last one is missing.
-// FailedPrecondition, with the path of the part, when a part is a symbolic link or not a directory.
+// Opens a directory below a root. With Missing::kLeave, returns NotFound if a component is missing.
+// With kCreateLast, returns FailedPrecondition if a parent is missing. Also returns
+// FailedPrecondition if a component is a symbolic link or not a directory. Idempotent.
+[[nodiscard]] Result<Entry> open_directory(const filesystem::MountTarget& mount_target,
+                                           Missing missing);
+
+// Opens the mount point for a device node: an empty file, or a block device if a node is already
+// mounted. Creates a missing file with mode 0600 for Missing::kCreateLast, and returns NotFound
+// otherwise. Returns FailedPrecondition for any other file, and as open_directory() does.
 // Idempotent.
-[[nodiscard]] Result<Entry> open_directory(const model::MountPlace& place, Missing missing);
+[[nodiscard]] Result<Entry> open_file(const filesystem::MountTarget& mount_target, Missing missing);
 
-// Opens a file below a root on which a device node is or can be mounted: an empty file, or a block
-// device if a node is mounted there. With Missing::kCreateLast, creates a missing file with mode
-// 0600; otherwise NotFound. FailedPrecondition, with the path, when it is anything else, and in the
-// cases of open_directory(). Idempotent.
-[[nodiscard]] Result<Entry> open_file(const model::MountPlace& place, Missing missing);
-
-// Returns the name of an entry of the directory other than `except`, or nothing when there is none.
-// `path` is for messages.
+// Returns the name of any entry of the open directory other than `except`, or nullopt if there is
+// none. `path` is for error messages.
 [[nodiscard]] Result<std::optional<std::string>> any_entry(int directory, const std::string& path,
                                                            std::string_view except = {});
 
-// FailedPrecondition, with the name of one entry, when the directory is not empty [P-MOUNT-15].
-// `target` is the path in the caller's request, for the message.
+// Returns FailedPrecondition, naming one entry, if the directory is not empty [P-MOUNT-15].
+// `target` is the path in the caller's request, for the error message.
 [[nodiscard]] Status check_empty(const Entry& directory, const std::string& target);
 
 // Removes the directory when it is empty and not a mount point; otherwise does nothing.

@@ -7,10 +7,9 @@
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
-#include "lvmd/mounts/mounter/growing.hpp"
+#include "lvmd/mounts/mounter/expansion.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/mounting.hpp"
-#include "lvmd/mounts/mounter/publishing.hpp"
 #include "lvmd/mounts/mounter/staging.hpp"
 #include "lvmd/mounts/mounter/unmounting.hpp"
 #include "lvmd/mounts/mounter/usage.hpp"
@@ -27,7 +26,7 @@ Status put(Result<Value> done, Value& reply) {
 
 Result<internal::Mounts> unmount_job(const internal::UnmountVolume& job,
                                      const std::vector<std::string>& roots,
-                                     const model::KubeletRoot& kubelet) {
+                                     const filesystem::KubeletRoot& kubelet) {
   if (!job.has_kubelet_target()) return unmount(job, roots);
   ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.kubelet_target()));
   return unmount(target, kubelet);
@@ -35,15 +34,15 @@ Result<internal::Mounts> unmount_job(const internal::UnmountVolume& job,
 
 Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
   const std::vector<std::string> roots{job.roots().begin(), job.roots().end()};
-  const model::KubeletRoot kubelet = ipc::from_proto(job.kubelet());
-  // The file system of a volume is the same, whoever has mounted it.
+  const filesystem::KubeletRoot kubelet = ipc::from_proto(job.kubelet());
+  // Expansion and usage work with any mount of the volume, including kubelet's.
   std::vector<std::string> all_roots = roots;
   if (job.has_kubelet())
-    for (std::string& directory : model::target_directories(kubelet))
+    for (std::string& directory : filesystem::target_directories(kubelet))
       all_roots.push_back(std::move(directory));
   if (job.has_stage() || job.has_publish() || job.usage().has_kubelet_target() ||
       job.unmount().has_kubelet_target())
-    for (const std::string& directory : model::target_directories(kubelet))
+    for (const std::string& directory : filesystem::target_directories(kubelet))
       RETURN_IF_ERROR(check_links(kubelet.path, directory));
   switch (job.job_case()) {
     case internal::MountJob::kMount:
@@ -53,7 +52,7 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
     case internal::MountJob::kList:
       return put(list_mounts(roots), *reply.mutable_mounts());
     case internal::MountJob::kGrow:
-      return put(grow_file_system(job.grow(), all_roots), *reply.mutable_grown());
+      return put(expand_file_system(job.grow(), all_roots), *reply.mutable_grown());
     case internal::MountJob::kUsage:
       return put(usage_of(job.usage(), all_roots, kubelet), *reply.mutable_usage());
     case internal::MountJob::kStage:

@@ -1,4 +1,4 @@
-// Executes a mount job.
+// The entry point of lvmd-mounter, the process that runs one mount job for lvmd-server.
 #pragma once
 
 #include "internal/mount.pb.h"

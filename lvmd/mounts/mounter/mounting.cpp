@@ -13,22 +13,21 @@
 #include <thread>
 #include <utility>
 
-#include "lvmd/base/failpoint.hpp"
-#include "lvmd/base/files.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/failpoint.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/fs_types/fs_type.hpp"
+#include "lvmd/filesystem/mount_table/mount_arguments.hpp"
+#include "lvmd/filesystem/mount_table/mount_table.hpp"
 #include "lvmd/mounts/mounter/bind.hpp"
-#include "lvmd/mounts/mounter/btrfs.hpp"
-#include "lvmd/mounts/mounter/checking.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
-#include "lvmd/mounts/mounter/lock.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
-#include "lvmd/mounts/table/mount_options.hpp"
-#include "lvmd/mounts/table/mount_table.hpp"
+#include "lvmd/mounts/mounter/volume.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
 
-// How often mounting is repeated when an Unmount removes the directory in between.
+// The maximum number of attempts if concurrent Unmount calls keep removing the directory.
 constexpr int kMaxRounds = 10;
 
 std::string path_of(int fd) { return fmt::format("/proc/self/fd/{}", fd); }
@@ -45,7 +44,7 @@ class Mounting {
 
   Result<internal::MountedVolume> run() {
     // These checks run before anything is created or written.
-    if (const auto directory = open_directory(request_.place, Missing::kLeave); directory) {
+    if (const auto directory = open_directory(request_.mount_target, Missing::kLeave); directory) {
       if (auto there = present(directory->path); !there || *there) return answer(std::move(there));
       RETURN_IF_ERROR(check_empty(*directory, request_.target));
     } else if (directory.error().code != Code::kNotFound) {
@@ -87,22 +86,22 @@ class Mounting {
     // A read-only mount writes nothing, so that it can rescue the data of a damaged file system.
     if (!request_.check || read_only_ || is_mounted()) return {};
     RETURN_IF_ERROR(check_before_mount(volume_, fs_type_));
-    if (fs_type_ == "ext4" && std::ranges::count(request_.options.file_system, "prjquota") > 0)
-      return enable_project_quota(volume_);
-    return {};
+    const fs_types::FsType* const type = fs_types::find(fs_type_);
+    if (type == nullptr || type->enable_features == nullptr) return {};
+    return type->enable_features(volume_.device(), request_.options.file_system);
   }
 
   // Returns the mount at `path` if it is what the job requests, or nothing if nothing is mounted
   // there [P-MOUNT-8].
   Result<Present> present(const std::string& path) const {
     ASSIGN_OR_RETURN(const auto table, mount_table());
-    const mounts::MountPoint* const there = mounts::mounted_at(*table, path);
+    const filesystem::MountPoint* const there = filesystem::mounted_at(*table, path);
     if (there == nullptr) return Present{};
     auto described = describe_mount(*there, request_.target);
     if (there->device != volume_.number) {
       const std::string what =
           described.name().empty()
-              ? fmt::format("a {}", there->fs_type)
+              ? fmt::format("a file system of type {}", there->fs_type)
               : fmt::format("volume {}/{}", described.volume_group(), described.name());
       return fail(Code::kAlreadyExists,
                   "{} is already mounted at {}: unmount it, or mount volume {} elsewhere", what,
@@ -121,8 +120,9 @@ class Mounting {
 
   Failure differs(std::string_view field, std::string_view requested,
                   std::string_view existing) const {
-    return fail(Code::kAlreadyExists, "volume {} is already mounted at {}, but {} is {}, not {}",
-                volume_.name, request_.target, field, existing, requested)
+    return fail(Code::kAlreadyExists,
+                "volume {} is already mounted at {}, but with {} set to {}, not {}", volume_.name,
+                request_.target, field, existing, requested)
         .because(reason::kMountDiffers)
         .about(field, requested)
         .with(key::kExisting, existing);
@@ -130,7 +130,7 @@ class Mounting {
 
   // Returns nothing when the directory was removed in the meantime.
   Result<Present> mount_on_directory() {
-    ASSIGN_OR_RETURN(const auto directory, open_directory(request_.place, request_.missing));
+    ASSIGN_OR_RETURN(const auto directory, open_directory(request_.mount_target, request_.missing));
     // Locks the directory below the mount point while nothing is mounted there. A mounter that
     // waits for this lock finds the other volume's mount afterwards.
     const UniqueFd locked{
@@ -150,7 +150,7 @@ class Mounting {
     failpoint("mounter.mounted");
     auto there = present(directory.path);
     if (there && !*there)
-      return fail(Code::kAborted, "another program unmounted {} immediately: try again",
+      return fail(Code::kAborted, "another process unmounted {} immediately: try again",
                   request_.target)
           .because(reason::kNotMounted);
     return there;
@@ -160,24 +160,25 @@ class Mounting {
   // flags at once. The target is the descriptor of the checked directory, because its path may lead
   // elsewhere by now.
   Result<bool> mount_device(const Entry& directory) const {
-    const auto arguments = mounts::mount_arguments(spec(fs_type_));
-    bool may_change_fsid = fs_type_ == "btrfs" && !read_only_;
+    const auto arguments = filesystem::mount_arguments(spec(fs_type_));
+    const fs_types::FsType* const type = fs_types::find(fs_type_);
+    bool may_change_fsid = type != nullptr && type->set_fsid != nullptr && !read_only_;
     if (may_change_fsid && volume_.snapshot)
-      RETURN_IF_ERROR(btrfs::set_fsid(volume_, btrfs::NewFsid::kOfVolume));
-    const auto end = std::chrono::steady_clock::now() + kFormatPatience;
+      RETURN_IF_ERROR(type->set_fsid(volume_.device(), fs_types::NewFsid::kFromVolumeUuid));
+    const auto end = std::chrono::steady_clock::now() + kBusyDeviceTimeout;
     while (::mount(volume_.path.c_str(), path_of(directory.fd.get()).c_str(), fs_type_.c_str(),
                    arguments.flags, arguments.data.c_str()) != 0) {
       const int error = errno;
       // The kernel also returns ENOENT for a subvolume that does not exist.
-      if (error == ENOENT && !is_named(directory.fd.get(), directory.path)) return false;
-      // A copy that was restored from blocks, or whose source is gone.
+      if (error == ENOENT && !is_same_file(directory.fd.get(), directory.path)) return false;
+      // The UUID is in use: the volume was restored from a block backup, or its source was removed.
       if (error == EEXIST && std::exchange(may_change_fsid, false) && request_.duplicate_uuid &&
-          btrfs::set_fsid(volume_, btrfs::NewFsid::kRandom).value_or(false))
+          type->set_fsid(volume_.device(), fs_types::NewFsid::kRandom).value_or(false))
         continue;
-      // A program of a mounter that has died still formats the volume.
+      // The mkfs process of a mounter that died may still be formatting the volume.
       if (error != EBUSY || is_mounted() || std::chrono::steady_clock::now() >= end)
         return refused(error);
-      std::this_thread::sleep_for(kFormatInterval);
+      std::this_thread::sleep_for(kBusyDeviceRetryInterval);
     }
     return true;
   }
@@ -185,7 +186,7 @@ class Mounting {
   bool is_mounted() const {
     const auto table = mount_table();
     return table && std::ranges::find(**table, std::optional{volume_.number},
-                                      &mounts::MountPoint::device) != (*table)->end();
+                                      &filesystem::MountPoint::device) != (*table)->end();
   }
 
   Failure refused(int error) const {
@@ -203,11 +204,11 @@ class Mounting {
 
   // Returns false when the directory was removed in the meantime.
   Result<bool> bind_to(const Entry& directory, const BindSource& bind_from) const {
-    const auto from = open_directory(bind_from.place, Missing::kLeave);
+    const auto from = open_directory(bind_from.mount_target, Missing::kLeave);
     if (!from && from.error().code != Code::kNotFound) return std::unexpected(from.error());
     ASSIGN_OR_RETURN(const auto table, mount_table());
-    const mounts::MountPoint* const source =
-        from ? mounts::mounted_at(*table, from->path) : nullptr;
+    const filesystem::MountPoint* const source =
+        from ? filesystem::mounted_at(*table, from->path) : nullptr;
     if (source == nullptr || source->device != volume_.number)
       return fail(Code::kFailedPrecondition, "volume {} is not mounted at {} {}", volume_.name,
                   bind_from.field, bind_from.target)
@@ -225,18 +226,18 @@ class Mounting {
                   bind_from.field, bind_from.target)
           .because(reason::kMountRefused)
           .with(key::kTarget, bind_from.target);
-    const auto bound =
-        bind(from->fd.get(), directory.fd.get(), mounts::bind_attributes(spec(source->fs_type)));
+    const auto bound = bind(from->fd.get(), directory.fd.get(),
+                            filesystem::bind_attributes(spec(source->fs_type)));
     if (!bound && bound.error().code == Code::kNotFound) return false;
     RETURN_IF_ERROR(bound);
     return true;
   }
 
-  [[nodiscard]] mounts::MountSpec spec(std::string_view fs_type) const {
+  [[nodiscard]] filesystem::MountSpec spec(std::string_view fs_type) const {
     return {.fs_type = fs_type,
             .read_only = read_only_,
             .duplicate_uuid = volume_.snapshot || request_.duplicate_uuid,
-            .options = request_.options.place,
+            .options = request_.options.per_mount,
             .nosuid = request_.nosuid,
             .nodev = request_.nodev,
             .file_system_options = request_.options.file_system,
@@ -258,17 +259,19 @@ Result<internal::MountedVolume> mount_as_requested(const OpenVolume& volume,
 
 Result<internal::Mounts> mount_volume(const internal::MountVolume& job,
                                       std::span<const std::string> roots) {
-  ASSIGN_OR_RETURN(auto place, model::check_mount_target("target", job.target(), roots));
-  place.crosses_mounts = false;
-  MountRequest request{.target = job.target(), .place = std::move(place)};
+  ASSIGN_OR_RETURN(auto mount_target,
+                   filesystem::check_mount_target("target", job.target(), roots));
+  mount_target.crosses_mounts = false;
+  MountRequest request{.target = job.target(), .mount_target = std::move(mount_target)};
   request.read_only = job.read_only();
   request.content = {.fs_type = job.fs_type(), .format_as = job.format() ? job.fs_type() : ""};
-  request.options.place.assign(job.options().begin(), job.options().end());
+  request.options.per_mount.assign(job.options().begin(), job.options().end());
   if (!job.bind_from().empty()) {
-    ASSIGN_OR_RETURN(auto from, model::check_mount_target("bind_from", job.bind_from(), roots));
+    ASSIGN_OR_RETURN(auto from,
+                     filesystem::check_mount_target("bind_from", job.bind_from(), roots));
     from.crosses_mounts = false;
-    request.bind_from =
-        BindSource{.field = "bind_from", .target = job.bind_from(), .place = std::move(from)};
+    request.bind_from = BindSource{
+        .field = "bind_from", .target = job.bind_from(), .mount_target = std::move(from)};
   }
   ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
   ASSIGN_OR_RETURN(auto mounted, mount_as_requested(volume, request));

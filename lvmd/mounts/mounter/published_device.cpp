@@ -9,12 +9,12 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "lvmd/base/failpoint.hpp"
-#include "lvmd/base/files.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/failpoint.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/mounts/mounter/bind.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
-#include "lvmd/mounts/mounter/lock.hpp"
+#include "lvmd/mounts/mounter/volume.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
@@ -23,16 +23,16 @@ const char* access_name(bool read_only) { return read_only ? "read-only" : "read
 
 std::string path_of_fd(int fd) { return fmt::format("/proc/self/fd/{}", fd); }
 
-bool is_device(int fd, mounts::DeviceNumber device) {
-  return mounts::block_device_at(path_of_fd(fd)) == device;
+bool is_device(int fd, filesystem::DeviceNumber device) {
+  return filesystem::block_device_at(path_of_fd(fd)) == device;
 }
 
 // Returns false when nothing is mounted on the file.
 Result<bool> is_published(const Entry& file, const std::string& target, const OpenVolume& volume,
                           bool read_only) {
   ASSIGN_OR_RETURN(const auto table, mount_table());
-  const mounts::MountPoint* const there = mounts::mounted_at(*table, file.path);
-  if (there == nullptr && mounts::block_device_at(path_of_fd(file.fd.get())))
+  const filesystem::MountPoint* const there = filesystem::mounted_at(*table, file.path);
+  if (there == nullptr && filesystem::block_device_at(path_of_fd(file.fd.get())))
     return fail(Code::kFailedPrecondition,
                 "{} is a device node, and nothing is mounted on it: remove it", target)
         .because(reason::kTargetUnusable)
@@ -40,15 +40,15 @@ Result<bool> is_published(const Entry& file, const std::string& target, const Op
   if (there == nullptr) return false;
   if (!is_device(file.fd.get(), volume.number))
     return fail(Code::kAlreadyExists,
-                "something else than volume {} is already mounted at {}: unmount it", volume.name,
+                "something other than volume {} is already mounted at {}: unmount it", volume.name,
                 target)
         .because(reason::kTargetTaken)
         .with(key::kTarget, target)
         .with(key::kExisting, there->root);
   if (there->read_only != read_only)
     return fail(Code::kAlreadyExists,
-                "volume {} is already published at {}, but read_only is {}, not {}", volume.name,
-                target, access_name(there->read_only), access_name(read_only))
+                "volume {} is already published at {}, but with read_only set to {}, not {}",
+                volume.name, target, access_name(there->read_only), access_name(read_only))
         .because(reason::kMountDiffers)
         .about("read_only", access_name(read_only))
         .with(key::kExisting, access_name(there->read_only));
@@ -80,14 +80,13 @@ Status bind_node(const OpenVolume& volume, const Entry& file, bool read_only) {
     return fail(Code::kFailedPrecondition, "{} is no longer the device of volume {}: try again",
                 volume.path, volume.name)
         .because(reason::kVolumeInactive);
-  // The access is recorded in the mount table. It does not restrict the device: the kernel allows
-  // writes to devices on read-only mounts.
-  mounts::BindAttributes attributes{.set = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC,
-                                    .clear = MOUNT_ATTR_NODEV};
+  // MOUNT_ATTR_RDONLY only records the access mode. It does not prevent writes to a device.
+  filesystem::BindAttributes attributes{.set = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC,
+                                        .clear = MOUNT_ATTR_NODEV};
   (read_only ? attributes.set : attributes.clear) |= MOUNT_ATTR_RDONLY;
   auto bound = bind(node.get(), file.fd.get(), attributes);
   if (!bound && bound.error().code == Code::kNotFound)
-    return fail(Code::kAborted, "another program removed {}: try again", file.path)
+    return fail(Code::kAborted, "another process removed {}: try again", file.path)
         .because(reason::kTargetUnusable)
         .with(key::kTarget, file.path);
   return bound;
@@ -109,60 +108,62 @@ internal::MountedVolume describe(const OpenVolume& volume, const std::string& ta
 
 }  // namespace
 
-bool is_device_node(const mounts::MountPoint& mount, mounts::DeviceNumber device,
+bool is_device_node(const filesystem::MountPoint& mount, filesystem::DeviceNumber device,
                     const std::string& block_devices) {
   if (mount.fs_type != "devtmpfs") return false;
   const std::string mapped =
       first_line(fmt::format("{}/{}:{}/dm/name", block_devices, device.major, device.minor));
-  // The kernel makes the first node. Without udev, libdevmapper makes the second one, which is a
-  // link otherwise.
+  // The kernel creates /dev/dm-N. /dev/mapper/NAME is a node only without udev, and a link
+  // otherwise.
   return !mapped.empty() &&
          (mount.root == fmt::format("/dm-{}", device.minor) || mount.root == "/mapper/" + mapped);
 }
 
-std::vector<mounts::MountPoint> publications_of(const std::vector<mounts::MountPoint>& table,
-                                                mounts::DeviceNumber device,
-                                                const std::string& block_devices) {
-  std::vector<mounts::MountPoint> found;
-  for (const mounts::MountPoint& mount : table)
+std::vector<filesystem::MountPoint> publications_of(
+    const std::vector<filesystem::MountPoint>& table, filesystem::DeviceNumber device,
+    const std::string& block_devices) {
+  std::vector<filesystem::MountPoint> found;
+  for (const filesystem::MountPoint& mount : table)
     if (is_device_node(mount, device, block_devices)) found.push_back(mount);
   return found;
 }
 
-bool should_be_read_only(const std::vector<mounts::MountPoint>& table,
-                         const std::vector<mounts::MountPoint>& publications,
-                         mounts::DeviceNumber device) {
+bool should_be_read_only(const std::vector<filesystem::MountPoint>& table,
+                         const std::vector<filesystem::MountPoint>& publications,
+                         filesystem::DeviceNumber device) {
   return !publications.empty() &&
-         std::ranges::all_of(publications, &mounts::MountPoint::read_only) &&
-         std::ranges::find(table, std::optional{device}, &mounts::MountPoint::device) ==
+         std::ranges::all_of(publications, &filesystem::MountPoint::read_only) &&
+         std::ranges::find(table, std::optional{device}, &filesystem::MountPoint::device) ==
              table.end();
 }
 
-Status settle_write_access(int fd, mounts::DeviceNumber device) {
+Status update_write_access(int fd, filesystem::DeviceNumber device) {
   ASSIGN_OR_RETURN(const auto table, mount_table());
   return set_read_only(fd, should_be_read_only(*table, publications_of(*table, device), device));
 }
 
-Result<bool> is_published_at(const OpenVolume& volume, const model::MountPlace& place) {
-  const auto file = open_file(place, Missing::kLeave);
+Result<bool> is_published_at(const OpenVolume& volume,
+                             const filesystem::MountTarget& mount_target) {
+  const auto file = open_file(mount_target, Missing::kLeave);
   if (!file && file.error().code == Code::kNotFound) return false;
   RETURN_IF_ERROR(file);
   return is_device(file->fd.get(), volume.number);
 }
 
 Result<internal::MountedVolume> publish_device(const OpenVolume& volume,
-                                               const model::MountPlace& place, bool read_only) {
-  const std::string target = path_of(place);
+                                               const filesystem::MountTarget& mount_target,
+                                               bool read_only) {
+  const std::string target = path_of(mount_target);
   RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.begun");
-  ASSIGN_OR_RETURN(const auto file, open_file(place, Missing::kCreateLast));
+  ASSIGN_OR_RETURN(const auto file, open_file(mount_target, Missing::kCreateLast));
   ASSIGN_OR_RETURN(const auto published, is_published(file, target, volume, read_only));
   RETURN_IF_ERROR(prepare_write_access(volume, read_only));
   if (published) return describe(volume, target, read_only);
   failpoint("mounter.folder");
   if (auto bound = bind_node(volume, file, read_only); !bound) {
     remove_empty_file(file);
-    static_cast<void>(settle_write_access(volume.fd.get(), volume.number));
+    static_cast<void>(update_write_access(volume.fd.get(), volume.number));
     return std::unexpected(bound.error());
   }
   failpoint("mounter.mounted");

@@ -1,5 +1,5 @@
-// Devices of volumes that pods use as raw block volumes: a device node, mounted on a file
-// [P-CSI-39, P-CSI-40].
+// Publishes raw block volumes by bind-mounting the device node on a file [P-CSI-39, P-CSI-40]. Such
+// a bind mount is called a publication. `block_devices` is a sysfs path that tests override.
 #pragma once
 
 #include <optional>
@@ -7,41 +7,40 @@
 #include <vector>
 
 #include "internal/mount.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/model/mount_rules.hpp"
+#include "lib/base/result.hpp"
+#include "lvmd/filesystem/mount_table/mount_table.hpp"
+#include "lvmd/filesystem/paths/mount_rules.hpp"
 #include "lvmd/mounts/mounter/volume.hpp"
-#include "lvmd/mounts/table/mount_table.hpp"
 
 namespace lvmd::mounts::mounter {
 
-// True if the mount shows the node of the device. `block_devices` is for tests.
-[[nodiscard]] bool is_device_node(const mounts::MountPoint& mount, mounts::DeviceNumber device,
+// Returns true if `mount` is a publication of the device.
+[[nodiscard]] bool is_device_node(const filesystem::MountPoint& mount,
+                                  filesystem::DeviceNumber device,
                                   const std::string& block_devices = "/sys/dev/block");
 
-// Returns the mounts of the device's node. `block_devices` is for tests.
-[[nodiscard]] std::vector<mounts::MountPoint> publications_of(
-    const std::vector<mounts::MountPoint>& table, mounts::DeviceNumber device,
+[[nodiscard]] std::vector<filesystem::MountPoint> publications_of(
+    const std::vector<filesystem::MountPoint>& table, filesystem::DeviceNumber device,
     const std::string& block_devices = "/sys/dev/block");
 
-// True if the kernel should refuse writes to the device: it has publications, all of them are
-// read-only, and no file system is mounted from it. Pure.
-[[nodiscard]] bool should_be_read_only(const std::vector<mounts::MountPoint>& table,
-                                       const std::vector<mounts::MountPoint>& publications,
-                                       mounts::DeviceNumber device);
+// Returns true if the kernel should refuse writes to the device: it has publications, all of them
+// are read-only, and no file system is mounted from it. Pure.
+[[nodiscard]] bool should_be_read_only(const std::vector<filesystem::MountPoint>& table,
+                                       const std::vector<filesystem::MountPoint>& publications,
+                                       filesystem::DeviceNumber device);
 
-// Makes the device read-only or writable in the kernel, as its mounts now require. `fd` is the open
-// device. The caller holds the lock of the volume. Idempotent.
-[[nodiscard]] Status settle_write_access(int fd, mounts::DeviceNumber device);
+// Makes the open device `fd` read-only or writable, as should_be_read_only() decides. The caller
+// must hold the volume's lock. Idempotent.
+[[nodiscard]] Status update_write_access(int fd, filesystem::DeviceNumber device);
 
-// True if the file at `place` is the device.
+// Returns true if the file at `mount_target` is the volume's device node.
 [[nodiscard]] Result<bool> is_published_at(const OpenVolume& volume,
-                                           const model::MountPlace& place);
+                                           const filesystem::MountTarget& mount_target);
 
-// Mounts the device's node on the file at `place` and returns the mount, which may have existed
-// before. Takes the lock of the volume; it is held until `volume` is closed. AlreadyExists when
-// something else is mounted there, or the device is mounted there with other access. Idempotent.
-[[nodiscard]] Result<internal::MountedVolume> publish_device(const OpenVolume& volume,
-                                                             const model::MountPlace& place,
-                                                             bool read_only);
+// Publishes the device at `mount_target` and returns the new or existing mount. Locks the volume
+// until `volume` is closed. Returns AlreadyExists if something else is mounted there, or if the
+// existing mount differs in `read_only`. Idempotent.
+[[nodiscard]] Result<internal::MountedVolume> publish_device(
+    const OpenVolume& volume, const filesystem::MountTarget& mount_target, bool read_only);
 
 }  // namespace lvmd::mounts::mounter

@@ -8,17 +8,107 @@
 #include <cerrno>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "lib/base/reason.hpp"
+#include "lib/fs_types/fs_type.hpp"
+#include "lvmd/filesystem/mount_table/mount_table.hpp"
 #include "lvmd/ipc/kubelet.hpp"
-#include "lvmd/mounts/mounter/growing.hpp"
-#include "lvmd/mounts/mounter/lock.hpp"
+#include "lvmd/mounts/mounter/directory.hpp"
+#include "lvmd/mounts/mounter/expansion.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/mounting.hpp"
-#include "lvmd/mounts/mounter/volume_mounts.hpp"
+#include "lvmd/mounts/mounter/published_device.hpp"
+#include "lvmd/mounts/mounter/volume.hpp"
 
 namespace lvmd::mounts::mounter {
+namespace {
+
+// The path does not have to exist.
+Result<bool> is_mount_point(const filesystem::MountTarget& mount_target) {
+  const auto directory = open_directory(mount_target, Missing::kLeave);
+  if (!directory && directory.error().code == Code::kNotFound) return false;
+  RETURN_IF_ERROR(directory);
+  ASSIGN_OR_RETURN(const auto table, mount_table());
+  return filesystem::mounted_at(*table, directory->path) != nullptr;
+}
+
+// Stages the volume if it is neither staged nor published at the target.
+Result<internal::Mounts> stage_if_missing(const internal::PublishVolume& job,
+                                          const filesystem::KubeletRoot& kubelet,
+                                          const filesystem::MountTarget& target,
+                                          const filesystem::MountTarget& staging) {
+  for (const filesystem::MountTarget* const mount_target : {&target, &staging}) {
+    ASSIGN_OR_RETURN(const auto mounted, is_mount_point(*mount_target));
+    if (mounted) return internal::Mounts{};
+  }
+  internal::StageVolume stage;
+  *stage.mutable_device() = job.device();
+  *stage.mutable_target() = job.staging();
+  stage.set_fs_type(job.fs_type());
+  *stage.mutable_mount_flags() = job.mount_flags();
+  return stage_volume(stage, kubelet);
+}
+
+Result<internal::MountedVolume> publish_file_system(const internal::PublishVolume& job,
+                                                    const filesystem::KubeletTarget& target,
+                                                    const filesystem::KubeletRoot& kubelet,
+                                                    const OpenVolume& volume) {
+  ASSIGN_OR_RETURN(const auto staging, ipc::from_proto(job.staging()));
+  const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
+  ASSIGN_OR_RETURN(auto options,
+                   fs_types::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options));
+  const filesystem::MountTarget mount_target = mount_target_of(target, kubelet);
+  const filesystem::MountTarget from = mount_target_of(staging, kubelet);
+  ASSIGN_OR_RETURN(const auto staged, stage_if_missing(job, kubelet, mount_target, from));
+  if (!staged.mounts().empty() && staged.mounts(0).awaits_record()) return staged.mounts(0);
+  MountRequest request{.target = path_of(mount_target), .mount_target = mount_target};
+  request.missing = Missing::kCreateLast;
+  request.read_only = job.read_only() || options.read_only;
+  request.content.fs_type = job.fs_type();
+  request.options = std::move(options);
+  request.nosuid = false;
+  request.nodev = false;
+  request.bind_from =
+      BindSource{.field = "its staging target", .target = path_of(from), .mount_target = from};
+  return mount_as_requested(volume, request);
+}
+
+Status check_no_other_pod(const OpenVolume& volume, const filesystem::KubeletTarget& target,
+                          const filesystem::KubeletRoot& kubelet) {
+  ASSIGN_OR_RETURN(const auto mounts, mounts_below_roots(filesystem::target_directories(kubelet)));
+  for (const ListedMount& mount : mounts) {
+    const auto other = filesystem::parse_kubelet_target("target", mount.target, kubelet);
+    if (!other || other->pod.empty() || *other == target) continue;
+    if (mount.point.device == volume.number || is_device_node(mount.point, volume.number))
+      return fail(Code::kFailedPrecondition,
+                  "volume {} is published at {}, and its access mode permits one pod: wait until "
+                  "that pod has ended",
+                  volume.name, mount.target)
+          .because(reason::kPublishedElsewhere)
+          .with(key::kTarget, mount.target);
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<internal::Mounts> publish_volume(const internal::PublishVolume& job,
+                                        const filesystem::KubeletRoot& kubelet) {
+  ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.target()));
+  ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
+  if (job.single_writer()) RETURN_IF_ERROR(check_no_other_pod(volume, target, kubelet));
+  ASSIGN_OR_RETURN(auto mounted, target.kind == filesystem::TargetKind::kPodDevice
+                                     ? publish_device(volume, mount_target_of(target, kubelet),
+                                                      job.read_only() || !job.device().writable())
+                                     : publish_file_system(job, target, kubelet, volume));
+  internal::Mounts mounts;
+  *mounts.add_mounts() = std::move(mounted);
+  return mounts;
+}
+
 namespace {
 
 constexpr mode_t kModeBits = 07777;
@@ -26,41 +116,42 @@ constexpr mode_t kNewRoot = 0755;
 // TopoLVM's mode: pods with any user may write, and files belong to the directory's group.
 constexpr mode_t kSharedRoot = 02777;
 
-// Completes what a new mount needs. `mount` is the staging mount.
-Status complete(const OpenVolume& volume, const MountBelow& mount,
-                const model::KubeletRoot& kubelet) {
-  const std::vector<std::string> roots = model::target_directories(kubelet);
+// Sets the mode of a new root directory and expands the file system. `mount` is the staging mount.
+Status complete(const OpenVolume& volume, const ListedMount& mount,
+                const filesystem::KubeletRoot& kubelet) {
+  const std::vector<std::string> roots = filesystem::target_directories(kubelet);
   ASSIGN_OR_RETURN(const auto table, mount_table());
-  // Once pods use the volume, the mode is theirs. If kubelet's directory is a bind mount, the
-  // kernel repeats the staging mount at the source of that.
-  const bool is_only_mount = std::ranges::none_of(*table, [&](const mounts::MountPoint& other) {
-    return other.device == volume.number && model::target_at_end(other.target, kubelet) !=
-                                                model::target_at_end(mount.target, kubelet);
+  // Once pods use the volume, they control the mode. If kubelet's directory is a bind mount, the
+  // kernel propagates the staging mount to its source, and that copy does not count.
+  const bool is_only_mount = std::ranges::none_of(*table, [&](const filesystem::MountPoint& other) {
+    return other.device == volume.number &&
+           filesystem::parse_target_suffix(other.target, kubelet) !=
+               filesystem::parse_target_suffix(mount.target, kubelet);
   });
   if (is_only_mount) {
     ASSIGN_OR_RETURN(const auto opened, open_mount(mount, volume, roots));
     const UniqueFd directory{::open(fmt::format("/proc/self/fd/{}", opened.get()).c_str(),
                                     O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     if (!directory) return fail_errno(errno, mount.target);
-    RETURN_IF_ERROR(share_new_root(directory.get()));
+    RETURN_IF_ERROR(make_new_root_writable(directory.get()));
   }
-  const auto grown = grow_mount(volume, mount, roots);
+  const auto grown = expand_mount(volume, mount, roots);
   return grown ? Status{} : std::unexpected(grown.error());
 }
 
 Result<MountRequest> request_of(const internal::StageVolume& job,
-                                const model::KubeletTarget& target,
-                                const model::KubeletRoot& kubelet) {
-  const std::string new_type{job.fs_type().empty() ? model::kDefaultFileSystem
+                                const filesystem::KubeletTarget& target,
+                                const filesystem::KubeletRoot& kubelet) {
+  const std::string new_type{job.fs_type().empty() ? fs_types::default_type().name
                                                    : std::string_view{job.fs_type()}};
   const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
   ASSIGN_OR_RETURN(auto options,
-                   model::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options));
-  const model::MountPlace place = place_of(target, kubelet);
-  return MountRequest{.target = path_of(place),
-                      .place = place,
+                   fs_types::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options));
+  const filesystem::MountTarget mount_target = mount_target_of(target, kubelet);
+  return MountRequest{.target = path_of(mount_target),
+                      .mount_target = mount_target,
                       .missing = Missing::kCreateLast,
-                      .owns_directory = model::is_made_by_driver(target.kind),
+                      .owns_directory = filesystem::is_created_by_driver(target.kind),
                       // xfs and btrfs skip their recovery only in a read-only mount.
                       .read_only = options.read_only && options.skips_recovery(),
                       .content = {.fs_type = job.fs_type(), .format_as = new_type},
@@ -68,35 +159,37 @@ Result<MountRequest> request_of(const internal::StageVolume& job,
                       .options = std::move(options),
                       .nosuid = false,
                       .nodev = false,
-                      // A clone whose source has been removed is no snapshot any more.
+                      // A clone whose source was removed is no longer a snapshot.
                       .duplicate_uuid = true};
 }
 
 }  // namespace
 
-Status share_new_root(int directory, const Owner& owner) {
+Status make_new_root_writable(int directory, const Owner& owner) {
   struct stat status{};
-  if (::fstat(directory, &status) != 0) return fail_errno(errno, "root directory");
+  if (::fstat(directory, &status) != 0)
+    return fail_errno(errno, "stat the root directory of the volume");
   if (status.st_uid != owner.user || status.st_gid != owner.group ||
       (status.st_mode & kModeBits) != kNewRoot)
     return {};
   ASSIGN_OR_RETURN(const auto entry, any_entry(directory, "root directory", "lost+found"));
   if (entry) return {};
-  if (::fchmod(directory, kSharedRoot) != 0) return fail_errno(errno, "mode of the root directory");
+  if (::fchmod(directory, kSharedRoot) != 0)
+    return fail_errno(errno, "chmod the root directory of the volume");
   return {};
 }
 
 Result<internal::Mounts> stage_volume(const internal::StageVolume& job,
-                                      const model::KubeletRoot& kubelet) {
+                                      const filesystem::KubeletRoot& kubelet) {
   ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.target()));
   ASSIGN_OR_RETURN(const auto request, request_of(job, target, kubelet));
   ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
-  // kubelet has made the directory, and pods get the device itself.
-  if (target.kind == model::TargetKind::kBlockStaging) return internal::Mounts{};
+  // kubelet has created the directory, and pods get the device itself.
+  if (target.kind == filesystem::TargetKind::kBlockStaging) return internal::Mounts{};
   ASSIGN_OR_RETURN(auto mounted, mount_as_requested(volume, request));
-  // Not held yet if the mount existed before.
+  // The lock is not held yet if the mount already existed.
   RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
-  const MountBelow mount{
+  const ListedMount mount{
       .point = {.target = request.target, .file_system = {}, .fs_type = mounted.fs_type()},
       .target = request.target};
   if (!mounted.read_only() && !mounted.awaits_record())

@@ -9,14 +9,14 @@
 #include <string_view>
 #include <utility>
 
-#include "lvmd/base/failpoint.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/failpoint.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/fs_types/fs_type.hpp"
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
-#include "lvmd/mounts/mounter/file_system_errors.hpp"
-#include "lvmd/mounts/mounter/lock.hpp"
+#include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
-#include "lvmd/mounts/mounter/volume_mounts.hpp"
+#include "lvmd/mounts/mounter/volume.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
@@ -29,26 +29,27 @@ void add_error(v1::GetUsageResponse& usage, std::string_view kind, std::uint64_t
   error.set_count(count);
 }
 
-bool has_option(const MountBelow& mount, std::string_view option) {
+bool has_option(const ListedMount& mount, std::string_view option) {
   return std::ranges::find(mount.point.options, option) != mount.point.options.end();
 }
 
-Status fill_in_errors(const MountBelow& mount, const OpenVolume& volume, int root,
+Status fill_in_errors(const ListedMount& mount, const OpenVolume& volume, int root,
                       v1::GetUsageResponse& usage) {
   const UniqueFd directory{
       ::open(fmt::format("/proc/self/fd/{}", root).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (!directory && errno != EIO) return fail_errno(errno, mount.target);
   // An xfs that the kernel has shut down cannot be opened; an ext4 has an option since Linux 6.15.
   if (!directory || has_option(mount, kShutDown)) add_error(usage, kShutDown, 1);
-  if (!directory) return {};
-  ASSIGN_OR_RETURN(
-      const auto errors,
-      recorded_errors(mount.point.fs_type, {.directory = directory.get(), .volume = volume}));
-  for (const auto& [kind, count] : errors) add_error(usage, kind, count);
+  const fs_types::FsType* const type = fs_types::find(mount.point.fs_type);
+  if (!directory || type == nullptr) return {};
+  ASSIGN_OR_RETURN(const auto errors,
+                   type->errors({.directory = directory.get(), .volume = volume.device()}));
+  for (const auto& [kind, count] : errors)
+    if (count != 0) add_error(usage, kind, count);
   return {};
 }
 
-Status fill_in_mount(const MountBelow& mount, const OpenVolume& volume,
+Status fill_in_mount(const ListedMount& mount, const OpenVolume& volume,
                      std::span<const std::string> roots, v1::GetUsageResponse& usage) {
   ASSIGN_OR_RETURN(const auto root, open_mount(mount, volume, roots));
   usage.set_target(mount.target);
@@ -57,7 +58,7 @@ Status fill_in_mount(const MountBelow& mount, const OpenVolume& volume,
   if (::fstatvfs(root.get(), &status) == 0)
     fill_in_capacity(status, usage);
   else if (errno != EIO)
-    return fail_errno(errno, "usage of " + mount.target);
+    return fail_errno(errno, "get the usage of " + mount.target);
   // After an error, newer kernels set this option on an ext4 instead of ro.
   usage.set_read_only(mount.point.read_only || has_option(mount, "emergency_ro"));
   return fill_in_errors(mount, volume, root.get(), usage);
@@ -86,21 +87,21 @@ void fill_in_capacity(const struct statvfs& status, v1::GetUsageResponse& usage)
 
 Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
                                       std::span<const std::string> roots,
-                                      const model::KubeletRoot& kubelet) {
+                                      const filesystem::KubeletRoot& kubelet) {
   std::string target = job.target();
-  std::optional<model::MountPlace> published;
+  std::optional<filesystem::MountTarget> published;
   if (job.has_kubelet_target()) {
     ASSIGN_OR_RETURN(const auto of_kubelet, ipc::from_proto(job.kubelet_target()));
-    model::MountPlace place = place_of(of_kubelet, kubelet);
-    target = path_of(place);
-    // The mount table has a path behind a symbolic link under another name.
-    if (const auto parent = open_parent(place, Missing::kLeave);
+    filesystem::MountTarget mount_target = mount_target_of(of_kubelet, kubelet);
+    target = path_of(mount_target);
+    // Rejects a path through a symbolic link, which the mount table lists under another name.
+    if (const auto parent = open_parent(mount_target, Missing::kLeave);
         !parent && parent.error().code != Code::kNotFound)
       return std::unexpected(parent.error());
-    if (of_kubelet.kind == model::TargetKind::kPodDevice) published = std::move(place);
+    if (of_kubelet.kind == filesystem::TargetKind::kPodDevice) published = std::move(mount_target);
   }
   ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
-  // Calls for a file system that hangs must not use up the mounters: all but one end with ABORTED.
+  // If the file system hangs, only one mounter hangs with it. The others fail with ABORTED.
   RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.usage");
   v1::GetUsageResponse usage;
@@ -116,7 +117,7 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
   ASSIGN_OR_RETURN(const auto below, mounts_below_roots(roots));
   const auto mounts = mounts_of(below, volume.number);
   const auto mount =
-      target.empty() ? mounts.begin() : std::ranges::find(mounts, target, &MountBelow::target);
+      target.empty() ? mounts.begin() : std::ranges::find(mounts, target, &ListedMount::target);
   if (mount == mounts.end() && !target.empty()) return not_mounted(volume, target);
   if (mount == mounts.end()) return usage;
   RETURN_IF_ERROR(fill_in_mount(*mount, volume, roots, usage));

@@ -6,7 +6,7 @@
 namespace lvmd::mounts {
 namespace {
 
-bool is_overtaken(CsiCall failed, CsiCall succeeded) {
+bool is_superseded(CsiCall failed, CsiCall succeeded) {
   switch (succeeded) {
     case CsiCall::kStage:
       return failed == CsiCall::kStage || failed == CsiCall::kUnstage;
@@ -22,7 +22,6 @@ bool is_overtaken(CsiCall failed, CsiCall succeeded) {
   return false;
 }
 
-// The call only has to be repeated later.
 bool has_to_wait(const Error& error) {
   return error.code == Code::kAborted || error.reason == reason::kRestoreUnderWay;
 }
@@ -64,7 +63,7 @@ void CallFailures::succeeded(std::string_view volume, CsiCall call) {
   {
     const std::lock_guard lock{mutex_};
     const auto dropped = std::erase_if(failures_, [&](const auto& entry) {
-      return entry.first.volume == volume && is_overtaken(entry.first.call, call);
+      return entry.first.volume == volume && is_superseded(entry.first.call, call);
     });
     if (dropped == 0) return;
   }
@@ -73,7 +72,8 @@ void CallFailures::succeeded(std::string_view volume, CsiCall call) {
 
 std::vector<CallFailures::Failure> CallFailures::list(Time now) {
   const std::lock_guard lock{mutex_};
-  std::erase_if(failures_, [now](const auto& entry) { return now - entry.second.at >= kKept; });
+  std::erase_if(failures_,
+                [now](const auto& entry) { return now - entry.second.at >= kRetention; });
   std::vector<Failure> failures;
   failures.reserve(failures_.size());
   for (const auto& [key, entry] : failures_)
@@ -82,10 +82,10 @@ std::vector<CallFailures::Failure> CallFailures::list(Time now) {
   return failures;
 }
 
-std::optional<CallFailures::Time> CallFailures::next_end() const {
+std::optional<CallFailures::Time> CallFailures::next_expiry() const {
   const std::lock_guard lock{mutex_};
   if (failures_.empty()) return std::nullopt;
-  return std::ranges::min_element(failures_, {}, kByTime)->second.at + kKept;
+  return std::ranges::min_element(failures_, {}, kByTime)->second.at + kRetention;
 }
 
 }  // namespace lvmd::mounts

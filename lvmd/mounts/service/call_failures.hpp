@@ -1,5 +1,5 @@
-// The calls of the CSI driver that failed and have not succeeded since [P-MOUNT-22]. They are in
-// memory only: after a restart of lvmd, kubelet repeats every call that still matters.
+// Remembers the CSI node calls that failed and have not succeeded since [P-MOUNT-22]. The list is
+// in memory only, because kubelet retries every call that still matters after lvmd restarts.
 #pragma once
 
 #include <chrono>
@@ -14,14 +14,14 @@
 #include <string_view>
 #include <vector>
 
-#include "lvmd/base/error.hpp"
+#include "lib/base/error.hpp"
 
 namespace lvmd::mounts {
 
-// The calls of CSI's node service that change something. In the order of a volume's life.
+// The mutating calls of the CSI node service, in the order of a volume's lifecycle.
 enum class CsiCall : std::uint8_t { kStage, kPublish, kExpand, kUnpublish, kUnstage };
 
-// "NodeStageVolume".
+// Returns the name of the gRPC method, such as "NodeStageVolume".
 [[nodiscard]] std::string_view name_of(CsiCall call);
 
 // Thread-safe.
@@ -29,42 +29,40 @@ class CallFailures {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  // kubelet repeats a failed call after at most 2 minutes and 2 seconds as long as a pod needs it.
-  // A failure that is older concerns nobody any more.
-  static constexpr std::chrono::minutes kKept{10};
+  // Older failures are obsolete: kubelet retries within 122 s as long as a pod needs the call.
+  static constexpr std::chrono::minutes kRetention{10};
   // Beyond this number the oldest failure is dropped.
   static constexpr std::size_t kMaxFailures = 1024;
 
   struct Failure {
     std::string volume;
     CsiCall call = CsiCall::kStage;
-    // The reason of the error, or the name of its code.
+    // The machine-readable reason of the error, or else the name of its gRPC code.
     std::string reason;
     std::string message;
 
     friend bool operator==(const Failure&, const Failure&) = default;
   };
 
-  // Sets the callback for changes. It runs on the thread of the call, without a lock held. Set it
-  // before the first failure.
+  // The callback runs on the thread that made the change, without a lock held. Set it before the
+  // first call of record().
   void on_change(std::function<void()> callback) { changed_ = std::move(callback); }
 
-  // A call for the volume with this name failed. Replaces the earlier failure of the same call.
-  // Ignores ABORTED, which says only that another call for the volume is in progress, and
-  // RESTORE_UNDER_WAY: the volume is not whole yet, and kubelet calls again.
+  // Records a failure and replaces any earlier failure of the same call for the volume. Ignores
+  // ABORTED and RESTORE_UNDER_WAY, which only tell kubelet to retry later.
   void record(std::string_view volume, CsiCall call, const Error& error,
               Time now = std::chrono::steady_clock::now());
 
-  // Drops the call's failure, and those that its success has overtaken: NodeStageVolume and
-  // NodeUnstageVolume undo each other, as do NodePublishVolume and NodeUnpublishVolume. A published
-  // volume is staged. A volume that is not staged is not published, and need not grow.
+  // Drops the failures that this success makes obsolete: those of the same call and of its opposite
+  // (stage and unstage, publish and unpublish). A successful publish also drops the failures of
+  // stage and unstage. A successful unstage drops all failures of the volume.
   void succeeded(std::string_view volume, CsiCall call);
 
-  // The failures that are not too old, by volume and then by call.
+  // Returns the failures that have not expired, sorted by volume and then by call.
   [[nodiscard]] std::vector<Failure> list(Time now = std::chrono::steady_clock::now());
 
-  // When the next failure becomes too old. Absent: there is none.
-  [[nodiscard]] std::optional<Time> next_end() const;
+  // Returns when the next failure expires, or nullopt if there are no failures.
+  [[nodiscard]] std::optional<Time> next_expiry() const;
 
  private:
   struct Key {

@@ -5,13 +5,13 @@
 #include <string>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::mounts {
 namespace {
 
-// Null if the job gives nobody access to a volume.
+// Returns null if the job does not give access to a volume.
 internal::VolumeDevice* exposed_device(internal::MountJob& job) {
   if (job.has_mount()) return job.mutable_mount()->mutable_device();
   if (job.has_stage()) return job.mutable_stage()->mutable_device();
@@ -19,7 +19,7 @@ internal::VolumeDevice* exposed_device(internal::MountJob& job) {
   return nullptr;
 }
 
-// Sets the one tag of `content`, and logs a failure.
+// `content` must correspond to exactly one tag.
 void record_content(const volumes::Backend& backend, const internal::VolumeDevice& device,
                     const model::ContentRecord& content, volumes::WorkerClient::Callback done) {
   const auto worker = backend.worker(device.volume_group());
@@ -35,7 +35,7 @@ void record_content(const volumes::Backend& backend, const internal::VolumeDevic
   const auto what = fmt::format("the tag {} on {}/{}", tag, device.volume_group(), device.name());
   worker->submit(
       std::move(request), what,
-      [what, done = std::move(done)](const volumes::ChangeOutcome& outcome) {
+      [what, done = std::move(done)](const volumes::ChangeResult& outcome) {
         if (!outcome)
           log::warning(fmt::format(
               "cannot set {}: {}. lvmd tries again when the volume is next mounted or published",
@@ -51,7 +51,7 @@ void submit_block(const volumes::Backend& backend, MounterClient& mounters,
   const bool is_required = device.mode() == internal::VolumeDevice::FILESYSTEM;
   record_content(
       backend, device, {.mode = model::VolumeMode::kBlock},
-      [&mounters, job, is_required, done = std::move(done)](const volumes::ChangeOutcome& outcome) {
+      [&mounters, job, is_required, done = std::move(done)](const volumes::ChangeResult& outcome) {
         if (!outcome && is_required) return done(std::unexpected(outcome.error()));
         mounters.submit(job, done);
       });
@@ -65,12 +65,12 @@ void submit_file_system(const volumes::Backend& backend, MounterClient& mounters
     if (!result || result->mounts().mounts().empty()) return done(result);
     const std::string& fs_type = result->mounts().mounts(0).fs_type();
     if (fs_type.empty() || fs_type == device.recorded_fs_type()) return done(result);
-    // Someone who looks into a claim does not make it a file system claim.
+    // A Mount call that only inspects a volume must not decide its volume mode.
     if (device.mode() == internal::VolumeDevice::UNKNOWN && job.has_mount() &&
         !job.mount().format())
       return done(result);
     record_content(backend, device, {.fs_type = fs_type},
-                   [&mounters, job, result, done](const volumes::ChangeOutcome& outcome) {
+                   [&mounters, job, result, done](const volumes::ChangeResult& outcome) {
                      if (!result->mounts().mounts(0).awaits_record()) return done(result);
                      if (!outcome) return done(std::unexpected(outcome.error()));
                      mounters.submit(job, done);
@@ -81,14 +81,14 @@ void submit_file_system(const volumes::Backend& backend, MounterClient& mounters
   mounters.submit(std::move(first), std::move(replied));
 }
 
-// kubelet asks for the usage of each mount, also of those that TopoLVM or an older lvmd has made.
+// kubelet requests the usage of every mount, including those that TopoLVM or an older lvmd created.
 void submit_usage(const volumes::Backend& backend, MounterClient& mounters,
                   const internal::MountJob& job, MounterClient::Callback done) {
   mounters.submit(job, [&backend, device = job.usage().device(),
                         done = std::move(done)](const MountResult& result) {
     if (result && !result->usage().fs_type().empty() && device.recorded_fs_type().empty())
       record_content(backend, device, {.fs_type = result->usage().fs_type()},
-                     [](const volumes::ChangeOutcome& /*outcome*/) {});
+                     [](const volumes::ChangeResult& /*outcome*/) {});
     done(result);
   });
 }

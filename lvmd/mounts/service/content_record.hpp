@@ -1,4 +1,4 @@
-// Records in the tags of a volume how it is used, before anyone gets it [P-TAG-9].
+// Records the volume mode or the file system type of a volume in an LVM tag [P-TAG-9].
 #pragma once
 
 #include "internal/mount.pb.h"
@@ -7,10 +7,14 @@
 
 namespace lvmd::mounts {
 
-// As MounterClient::submit(). The group's worker records the block mode before a pod gets the
-// device, a new file system before it is mounted, and an existing one afterwards. If it cannot, the
-// job fails only for a new file system, or if a transfer could then mount what the pod writes to
-// the device. Thread-safe. Detach `backend` before destroying `mounters`.
+// Submits the job, and asks the worker process of the volume group to set the tag:
+// - for a raw block volume, before a pod gets the device;
+// - for a new file system, between mkfs and the mount;
+// - for an existing file system, after the mount.
+// If the tag cannot be set, the job fails only in two cases: the file system is new, or a backup or
+// restore could later mount untrusted data that the pod wrote to the raw device.
+//
+// Thread-safe. Detach `backend` before destroying `mounters`, because its callbacks submit jobs.
 void submit_and_record(volumes::Backend& backend, MounterClient& mounters, internal::MountJob job,
                        MounterClient::Callback done);
 

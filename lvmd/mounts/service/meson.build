@@ -1,17 +1,12 @@
-mount_service_deps = [
-  mount_table_dep,
-  volume_service_dep,
-]
+mount_service_deps = [mount_table_dep, volume_service_dep]
 mount_service = static_library(
-  'mount-service',
+  'mount_service',
   'call_failures.cpp',
   'content_record.cpp',
   'module.cpp',
   'mount_checks.cpp',
-  'mount_service.cpp',
   'mounter_client.cpp',
   'use_watch.cpp',
-  'volumes_in_use.cpp',
   dependencies: mount_service_deps,
   kwargs: module_options,
 )

@@ -1,4 +1,4 @@
-// MountService as a module of the server.
+// The module of lvmd-server that serves the gRPC service lvmd.v1.MountService.
 #pragma once
 
 #include <memory>
@@ -13,13 +13,13 @@ namespace lvmd::mounts {
 
 class ServerModule : public server::Module {
  public:
-  // For the CSI driver, which starts mounters for its calls and reports those that fail. Both live
-  // as long as the module.
+  // The CSI node service submits its mount jobs and records its failed calls through these objects.
+  // Both live as long as the module.
   [[nodiscard]] virtual MounterClient& mounters() = 0;
   [[nodiscard]] virtual CallFailures& call_failures() = 0;
 };
 
-// Both references must outlive the module.
+// `host` and `backend` must outlive the module.
 [[nodiscard]] std::unique_ptr<ServerModule> make_server_module(server::Host& host,
                                                                const internal::ServerSetup& setup,
                                                                volumes::Backend& backend);

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
-#include "lvmd/model/mount_rules.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/filesystem/paths/mount_rules.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/volumes/service/request_checks.hpp"
 #include "lvmd/volumes/service/volume_device.hpp"
@@ -18,7 +18,7 @@ Failure wrong_together(std::string_view field, std::string_view sentence) {
       .with(key::kField, field);
 }
 
-// A job for the volume that the request names, still without an operation.
+// The returned job has no operation yet.
 template <typename Request>
 Result<CheckedMount> named_volume(const model::ClassCatalog& catalog, const Request& request) {
   ASSIGN_OR_RETURN(const auto device_class, volumes::find_class(catalog, request.device_class()));
@@ -33,23 +33,22 @@ internal::VolumeDevice& device_of(internal::MountJob& job) {
   return *job.mutable_mount()->mutable_device();
 }
 
-// The request's target, or what stands for an empty one.
 Result<std::string> target_of(std::span<const std::string> roots, const v1::MountRequest& request) {
   std::string target = request.target();
   if (target.empty() && !roots.empty()) target = roots.front() + "/" + request.name();
-  RETURN_IF_ERROR(model::check_mount_target("target", target, roots));
+  RETURN_IF_ERROR(filesystem::check_mount_target("target", target, roots));
   return target;
 }
 
 Status check_options(const v1::MountRequest& request) {
   for (const std::string& option : request.options()) {
-    RETURN_IF_ERROR(model::check_mount_option("options", option));
-    const bool of_place =
-        std::ranges::find(model::kPlaceOptions, option) != model::kPlaceOptions.end();
-    if (!request.bind_from().empty() && !of_place)
+    RETURN_IF_ERROR(filesystem::check_mount_option("options", option));
+    const bool is_per_mount = std::ranges::find(filesystem::kPerMountOptions, option) !=
+                              filesystem::kPerMountOptions.end();
+    if (!request.bind_from().empty() && !is_per_mount)
       return wrong_together("options",
-                            fmt::format("options: \"{}\" is of the file system: set it where the "
-                                        "volume is mounted, not with bind_from",
+                            fmt::format("options: \"{}\" applies to the whole file system: set it "
+                                        "on the original mount, not with bind_from",
                                         option));
   }
   return {};
@@ -58,11 +57,11 @@ Status check_options(const v1::MountRequest& request) {
 Status check_bind(std::span<const std::string> roots, const v1::MountRequest& request,
                   const std::string& target) {
   if (request.bind_from().empty()) return {};
-  RETURN_IF_ERROR(model::check_mount_target("bind_from", request.bind_from(), roots));
+  RETURN_IF_ERROR(filesystem::check_mount_target("bind_from", request.bind_from(), roots));
   if (request.format())
-    return wrong_together("bind_from", "bind_from and format exclude each other");
+    return wrong_together("bind_from", "bind_from and format are mutually exclusive");
   if (request.bind_from() == target)
-    return wrong_together("bind_from", fmt::format("bind_from is the target itself, {}", target));
+    return wrong_together("bind_from", fmt::format("bind_from and target are both {}", target));
   return {};
 }
 
@@ -85,7 +84,7 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
   if (!checked) return checked;
   ASSIGN_OR_RETURN(const auto target, target_of(roots, request));
   if (!request.fs_type().empty())
-    RETURN_IF_ERROR(model::check_file_system("fs_type", request.fs_type()));
+    RETURN_IF_ERROR(filesystem::check_file_system("fs_type", request.fs_type()));
   if (request.format() && request.fs_type().empty())
     return wrong_together("fs_type", "format needs fs_type: ext4, xfs or btrfs");
   RETURN_IF_ERROR(check_options(request));
@@ -106,14 +105,14 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
   const bool by_volume = !request.name().empty() || !request.device_class().empty();
   if (by_volume == !request.target().empty())
     return wrong_together("target", by_volume
-                                        ? "target and name exclude each other: give one of both"
-                                        : "target and name are both empty: give one of both");
+                                        ? "target and name are mutually exclusive: set only one"
+                                        : "target and name are both empty: set one of them");
   if (by_volume) {
     auto checked = named_volume(catalog, request);
     if (checked) checked->job.mutable_unmount()->mutable_device();
     return checked;
   }
-  RETURN_IF_ERROR(model::check_mount_target("target", request.target(), roots));
+  RETURN_IF_ERROR(filesystem::check_mount_target("target", request.target(), roots));
   CheckedMount checked;
   checked.job.mutable_unmount()->set_target(request.target());
   return checked;
@@ -132,7 +131,7 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
   auto checked = named_volume(catalog, request);
   if (!checked) return checked;
   if (!request.target().empty())
-    RETURN_IF_ERROR(model::check_mount_target("target", request.target(), roots));
+    RETURN_IF_ERROR(filesystem::check_mount_target("target", request.target(), roots));
   checked->job.mutable_usage()->set_target(request.target());
   return checked;
 }

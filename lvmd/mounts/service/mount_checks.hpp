@@ -1,12 +1,12 @@
-// Checks of requests for mounts [P-ORDER-1]: first the device class, then the arguments by
-// ascending field number, and then the volume in the newest state of its group.
+// Validates MountService requests in this order [P-ORDER-1]: the device class, the arguments by
+// ascending field number, and the volume in the latest state of its volume group.
 #pragma once
 
 #include <span>
 #include <string>
 
 #include "internal/mount.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/v1/mount.pb.h"
@@ -14,16 +14,17 @@
 
 namespace lvmd::mounts {
 
-// A checked job for a mounter.
+// A validated request, converted to a job for lvmd-mounter.
 struct CheckedMount {
-  // Lives as long as the catalog; null if the request has no volume.
+  // Points into `catalog`, the configured device classes. Null if the request names no volume.
   const model::DeviceClass* device_class = nullptr;
   std::string volume;
-  // Without the values of the volume's device, which fill_in_device() adds.
+  // The device fields are empty until fill_in_device() sets them.
   internal::MountJob job;
 };
 
-// Pure. Errors name field, value and rule. `roots` are the mount roots of lvmd.yaml.
+// `roots` lists the directories below which lvmd may mount (mount-roots in lvmd.yaml). An error
+// names the field, its value and the requirement that it violates. Pure.
 [[nodiscard]] Result<CheckedMount> check(const model::ClassCatalog& catalog,
                                          std::span<const std::string> roots,
                                          const v1::MountRequest& request);
@@ -37,13 +38,14 @@ struct CheckedMount {
                                          std::span<const std::string> roots,
                                          const v1::GetUsageRequest& request);
 
-// Adds the volume's device to the job. Errors as find_device(); FailedPrecondition if the volume
-// must be active and is not. Restricts an unmount by target to the volumes that the caller may use.
+// Adds the volume's device to the job. Returns the errors of volumes::find_device(), or
+// FailedPrecondition if the job needs an active volume and the volume is inactive. Restricts an
+// unmount by target to the volumes that the caller may use.
 [[nodiscard]] Status fill_in_device(const model::ClassCatalog& catalog,
                                     const volumes::ReadModel& read_model, model::Caller caller,
                                     CheckedMount& mount);
 
-// The mount in a response to a caller. Volume and group are set for configured groups only.
+// Converts a mount for a response. Names the volume only if its volume group is configured.
 [[nodiscard]] v1::MountEntry to_message(const model::ClassCatalog& catalog,
                                         const internal::MountedVolume& mount);
 

@@ -8,26 +8,26 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
 
 namespace lvmd::mounts {
 namespace {
 
-Failure mounter_gone(const std::string& why) {
-  return fail(Code::kUnavailable, "the process that mounts {}: the same call again goes on", why)
+Failure mounter_gone(const std::string& problem) {
+  return fail(Code::kUnavailable, "lvmd-mounter {}: retry the call to continue", problem)
       .because(reason::kMounterGone);
 }
 
 MountResult result_of(ipc::Channel channel) {
   auto received = channel.receive<internal::MountReply>();
-  if (!received) return mounter_gone("was not understood (" + received.error().message + ")");
-  if (!*received) return mounter_gone("ended before it was done");
+  if (!received) return mounter_gone("sent an invalid reply (" + received.error().message + ")");
+  if (!*received) return mounter_gone("exited before it finished");
   internal::MountReply& reply = (*received)->message;
   if (reply.has_error()) return std::unexpected(ipc::from_proto(reply.error()));
   if (reply.outcome_case() == internal::MountReply::OUTCOME_NOT_SET)
-    return fail(Code::kInternal, "a mounter's reply has no outcome");
+    return fail(Code::kInternal, "the reply from lvmd-mounter has no outcome");
   return std::move(reply);
 }
 
@@ -36,7 +36,7 @@ MountResult result_of(ipc::Channel channel) {
 MounterClient::~MounterClient() {
   {
     const std::lock_guard lock{mutex_};
-    leaving_ = true;
+    stopping_ = true;
   }
   wake();
   if (reader_.joinable()) reader_.join();
@@ -73,11 +73,11 @@ void MounterClient::started(std::uint64_t number, ipc::Channel channel) {
   wake();
 }
 
-void MounterClient::refused(std::uint64_t number, const Error& why) {
-  replies_.complete(number, std::unexpected(why));
+void MounterClient::refused(std::uint64_t number, const Error& error) {
+  replies_.complete(number, std::unexpected(error));
 }
 
-void MounterClient::end(const Error& why) { replies_.end(std::unexpected(why)); }
+void MounterClient::end(const Error& error) { replies_.end(std::unexpected(error)); }
 
 void MounterClient::read_replies() {
   for (;;) {
@@ -85,7 +85,7 @@ void MounterClient::read_replies() {
     std::vector<std::uint64_t> numbers{0};
     {
       const std::lock_guard lock{mutex_};
-      if (leaving_) return;
+      if (stopping_) return;
       for (const auto& [number, channel] : channels_) {
         polled.push_back({.fd = channel.fd(), .events = POLLIN, .revents = 0});
         numbers.push_back(number);
@@ -104,7 +104,7 @@ void MounterClient::read_replies() {
         const std::lock_guard lock{mutex_};
         channel = std::move(channels_.extract(numbers[i]).mapped());
       }
-      // A mounter writes its reply at once and whole.
+      // This does not block for long, because a mounter writes its whole reply at once.
       replies_.complete(numbers[i], result_of(std::move(channel)));
     }
   }

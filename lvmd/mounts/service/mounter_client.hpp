@@ -1,4 +1,5 @@
-// The server's side of the mounters: one process for each job, started by the supervisor.
+// Submits jobs to mounters on behalf of lvmd-server. A mounter (lvmd-mounter) is a privileged
+// process that runs one job, such as a mount, and exits. The supervisor starts it.
 #pragma once
 
 #include <cstdint>
@@ -9,43 +10,43 @@
 #include <utility>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/pending_replies.hpp"
 
 namespace lvmd::mounts {
 
-// The reply to a job that has succeeded: its outcome is not an error.
+// The mounter's reply if the job succeeded, or the error.
 using MountResult = Result<internal::MountReply>;
 
-// Thread-safe. Callbacks run on the thread that reads the mounters' channels, on the control
-// channel's, or on the caller's; never with a lock held.
+// Thread-safe. Callbacks run without a lock held, on the reader thread, on the thread that receives
+// the supervisor's messages, or on the caller's thread.
 class MounterClient {
  public:
   using Callback = std::function<void(const MountResult&)>;
-  // Sends an event to the supervisor; Unavailable if the supervisor has ended. Thread-safe.
+  // Sends an event to the supervisor. Returns Unavailable if it has exited. Thread-safe.
   using Send = std::function<Status(const internal::ChildEvent&)>;
 
   explicit MounterClient(Send send) : send_(std::move(send)) {}
   MounterClient(const MounterClient&) = delete;
   MounterClient& operator=(const MounterClient&) = delete;
-  // Running mounters continue.
+  // Does not stop running mounters.
   ~MounterClient();
 
   // Starts the thread that reads the mounters' replies. Call it once, before the first job.
   [[nodiscard]] Status open();
 
-  // Starts a mounter for the job. `done` is called once, however long the job takes. Jobs do not
-  // wait for each other [P-MOUNT-14]. Unavailable, at once, while the server stops.
+  // Starts a mounter for the job and calls `done` once. Jobs have no timeout and do not wait for
+  // each other [P-MOUNT-14]. Fails immediately with Unavailable while the server is stopping.
   void submit(internal::MountJob job, Callback done);
 
-  // The supervisor's reply: the mounter's channel, or the reason why no mounter was started.
+  // Call one of these when the supervisor has started a mounter for job `number`, or refused to.
   void started(std::uint64_t number, ipc::Channel channel);
-  void refused(std::uint64_t number, const Error& why);
+  void refused(std::uint64_t number, const Error& error);
 
-  // Ends all jobs, present and future, with `why`. Running mounters continue.
-  void end(const Error& why);
+  // Fails all pending and future jobs with `error`. Does not stop running mounters.
+  void end(const Error& error);
 
  private:
   void read_replies();
@@ -54,10 +55,10 @@ class MounterClient {
   const Send send_;
   ipc::PendingReplies<MountResult> replies_;
   std::mutex mutex_;
-  // Channels of the mounters that run, by the number of the job.
+  // The channels of the running mounters, by job number.
   std::map<std::uint64_t, ipc::Channel> channels_;
-  bool leaving_ = false;
-  // Written to when `channels_` or `leaving_` has changed.
+  bool stopping_ = false;
+  // An eventfd that signals a change of `channels_` or `stopping_`.
   UniqueFd wakeup_;
   std::thread reader_;
 };

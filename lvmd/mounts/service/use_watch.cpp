@@ -7,13 +7,81 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdint>
+#include <map>
+#include <set>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/mounts/service/volumes_in_use.hpp"
-#include "lvmd/mounts/table/mounted_volume.hpp"
+#include "lib/base/log.hpp"
+#include "lvmd/filesystem/mount_table/mount_table.hpp"
 
 namespace lvmd::mounts {
+namespace {
+
+// The volume name and the volume group. The name is first because failed calls have no VG.
+using Key = std::pair<std::string, std::string>;
+
+struct Use {
+  bool staged = false;
+  std::set<std::string> pods{};
+  std::vector<const CallFailures::Failure*> failures{};
+};
+
+using Uses = std::map<Key, Use>;
+
+void add(const filesystem::MountPoint& mount, const filesystem::KubeletTarget& target,
+         const VolumeOf& volume_of, Uses& uses) {
+  auto volume = volume_of(mount);
+  if (!volume) return;
+  Use& use = uses[{std::move(volume->volume), std::move(volume->volume_group)}];
+  if (target.pod.empty())
+    use.staged = true;
+  else
+    use.pods.insert(target.pod);
+}
+
+Use& use_of(const std::string& volume, Uses& uses) {
+  const auto found = uses.lower_bound({volume, ""});
+  if (found != uses.end() && found->first.first == volume) return found->second;
+  return uses[{volume, ""}];
+}
+
+v1::VolumesInUse to_message(const Uses& uses) {
+  v1::VolumesInUse message;
+  for (const auto& [key, use] : uses) {
+    v1::VolumeInUse& volume = *message.add_volumes();
+    volume.set_name(key.first);
+    volume.set_volume_group(key.second);
+    volume.set_staged(use.staged);
+    volume.set_publications(static_cast<std::uint32_t>(use.pods.size()));
+    for (const CallFailures::Failure* const failure : use.failures) {
+      v1::FailedCall& call = *volume.add_failures();
+      call.set_call(std::string{name_of(failure->call)});
+      call.set_reason(failure->reason);
+      call.set_message(failure->message);
+    }
+  }
+  return message;
+}
+
+}  // namespace
+
+v1::VolumesInUse volumes_in_use(const filesystem::KubeletRoot& kubelet,
+                                const std::vector<filesystem::MountPoint>& table,
+                                const VolumeOf& volume_of,
+                                const std::vector<CallFailures::Failure>& failures) {
+  Uses uses;
+  // The server may lack the permission to resolve the links in kubelet's directory.
+  for (const filesystem::MountPoint& mount : table)
+    if (const auto target = filesystem::parse_target_suffix(mount.target, kubelet))
+      add(mount, *target, volume_of, uses);
+  for (const CallFailures::Failure& failure : failures)
+    use_of(failure.volume, uses).failures.push_back(&failure);
+  v1::VolumesInUse message = to_message(uses);
+  message.set_csi_driver(kubelet.driver);
+  return message;
+}
+
 namespace {
 
 constexpr int kRetryMilliseconds = 1000;
@@ -21,11 +89,11 @@ constexpr int kForever = -1;
 
 }  // namespace
 
-UseWatch::UseWatch(std::optional<model::KubeletRoot> kubelet, CallFailures& failures,
-                   KnowsGroup knows_group, KernelTables tables)
+UseWatch::UseWatch(std::optional<filesystem::KubeletRoot> kubelet, CallFailures& failures,
+                   IsConfiguredGroup is_configured_group, KernelTables tables)
     : kubelet_(std::move(kubelet)),
       failures_(failures),
-      knows_group_(std::move(knows_group)),
+      is_configured_group_(std::move(is_configured_group)),
       tables_(std::move(tables)) {}
 
 Status UseWatch::start() {
@@ -36,7 +104,7 @@ Status UseWatch::start() {
   changed_.reset(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   stop_.reset(::eventfd(0, EFD_CLOEXEC));
   if (!changed_ || !stop_) return fail_errno(errno, "eventfd");
-  // Opened before the first reading: a change during it is reported.
+  // Opened before the first read, so that no change is missed.
   mounts_.reset(::open(tables_.mountinfo.c_str(), O_RDONLY | O_CLOEXEC));
   if (!mounts_) return fail_errno(errno, tables_.mountinfo);
   failures_.on_change([this] { refresh(); });
@@ -55,15 +123,17 @@ void UseWatch::refresh() const {
 }
 
 bool UseWatch::publish() {
-  const auto table = read_mount_table(
-      tables_.mountinfo, [](const std::string& /*path*/) { return std::optional<DeviceNumber>{}; });
+  const auto table = filesystem::read_mount_table(
+      tables_.mountinfo,
+      [](const std::string& /*path*/) { return std::optional<filesystem::DeviceNumber>{}; });
   if (!table) {
-    log::warning(fmt::format("which volumes CSI uses is not known: {}", table.error().message));
+    log::warning(
+        fmt::format("cannot determine which CSI volumes are in use: {}", table.error().message));
     return false;
   }
-  const auto volume = [this](const MountPoint& mount) {
-    auto found = volume_of(mount, tables_.sysfs);
-    if (found && !knows_group_(found->volume_group)) found.reset();
+  const auto volume = [this](const filesystem::MountPoint& mount) {
+    auto found = filesystem::volume_of(mount, tables_.sysfs);
+    if (found && !is_configured_group_(found->volume_group)) found.reset();
     return found;
   };
   feed_.publish([&] { return volumes_in_use(*kubelet_, *table, volume, failures_.list()); });
@@ -72,7 +142,7 @@ bool UseWatch::publish() {
 
 int UseWatch::timeout_milliseconds(bool published) const {
   if (!published) return kRetryMilliseconds;
-  const auto end = failures_.next_end();
+  const auto end = failures_.next_expiry();
   if (!end) return kForever;
   const auto left =
       std::chrono::ceil<std::chrono::milliseconds>(*end - std::chrono::steady_clock::now());
@@ -93,8 +163,8 @@ void UseWatch::watch(bool published) {
     eventfd_t ignored = 0;
     static_cast<void>(::eventfd_read(changed_.get(), &ignored));
     published = publish();
-    // A pod's start makes many mounts.
-    if (::poll(polled.data(), 1, static_cast<int>(kQuiet.count())) > 0) return;
+    // A starting pod creates many mounts, which should result in one message.
+    if (::poll(polled.data(), 1, static_cast<int>(kDebounceInterval.count())) > 0) return;
   }
 }
 

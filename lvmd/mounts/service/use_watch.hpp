@@ -1,4 +1,5 @@
-// Follows which volumes CSI uses, and sends each change to the streams of MountService.Watch.
+// Tracks which volumes are staged or published, and which CSI calls have failed. Sends each change
+// to the streams of MountService.Watch [P-MOUNT-20 to P-MOUNT-22].
 #pragma once
 
 #include <chrono>
@@ -8,64 +9,77 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/model/kubelet_target.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
+#include "lvmd/filesystem/mount_table/mount_table.hpp"
+#include "lvmd/filesystem/paths/kubelet_target.hpp"
+#include "lvmd/model/names.hpp"
 #include "lvmd/mounts/service/call_failures.hpp"
 #include "lvmd/server/broadcast.hpp"
 #include "lvmd/v1/mount.pb.h"
 
 namespace lvmd::mounts {
 
-// Where the kernel's tables are; other files in tests.
+// Returns the volume of a mount, or nullopt if it is not a volume of a configured volume group.
+using VolumeOf = std::function<std::optional<model::VolumeName>(const filesystem::MountPoint&)>;
+
+// Builds the message of MountService.Watch. Several mounts at one target, or in one pod, count
+// once. Calls `volume_of` only for mounts at kubelet's target paths, and is otherwise pure.
+[[nodiscard]] v1::VolumesInUse volumes_in_use(const filesystem::KubeletRoot& kubelet,
+                                              const std::vector<filesystem::MountPoint>& table,
+                                              const VolumeOf& volume_of,
+                                              const std::vector<CallFailures::Failure>& failures);
+
+// Tests override these paths.
 struct KernelTables {
   std::string mountinfo = "/proc/self/mountinfo";
   std::filesystem::path sysfs = "/sys";
 };
 
-// One thread, which waits for a change of the mount table of this process. The host's mounts are in
-// it, because the server's mount namespace is a slave of the host's (supervisor/sandbox.cpp).
-// Nothing runs while nothing changes. Thread-safe.
+// Runs one thread that sleeps until the mount table changes. The table includes the host's mounts,
+// because the server's mount namespace is a slave of the host's. Thread-safe.
 class UseWatch {
  public:
-  // Whether a volume group is one of lvmd.yaml. Any thread.
-  using KnowsGroup = std::function<bool(std::string_view volume_group)>;
+  // Returns whether lvmd.yaml lists the volume group. May be called from any thread.
+  using IsConfiguredGroup = std::function<bool(std::string_view volume_group)>;
 
-  // Changes within this time are one message [P-MOUNT-23].
-  static constexpr std::chrono::milliseconds kQuiet{100};
+  // Changes within this interval are combined into one message [P-MOUNT-23].
+  static constexpr std::chrono::milliseconds kDebounceInterval{100};
 
-  // Without `kubelet`, lvmd has no CSI driver: the only message is empty. `failures` must outlive
-  // the watch.
-  UseWatch(std::optional<model::KubeletRoot> kubelet, CallFailures& failures,
-           KnowsGroup knows_group, KernelTables tables = {});
+  // `kubelet` is nullopt if the CSI driver is disabled; the watch then sends only one empty
+  // message. `failures` must outlive the watch.
+  UseWatch(std::optional<filesystem::KubeletRoot> kubelet, CallFailures& failures,
+           IsConfiguredGroup is_configured_group, KernelTables tables = {});
   UseWatch(const UseWatch&) = delete;
   UseWatch& operator=(const UseWatch&) = delete;
   ~UseWatch() { stop(); }
 
-  // Makes the first message, and starts the thread. Call it once. A mount table that cannot be read
-  // is logged and read again after a second; the first message waits for it.
+  // Publishes the first message and starts the thread. Call it once. If the mount table cannot be
+  // read, the watch logs that and retries every second, which delays the first message.
   [[nodiscard]] Status start();
 
-  // Every message is the whole present state.
+  // Every message contains the complete current state.
   [[nodiscard]] server::Broadcast<v1::VolumesInUse>& feed() { return feed_; }
 
-  // Something other than the mount table has changed: reads everything again soon.
+  // Schedules a new message after a change of something other than the mount table.
   void refresh() const;
 
-  // Ends the thread. Idempotent.
+  // Stops the thread. Idempotent.
   void stop();
 
  private:
+  // The thread's loop. `published` is the result of the last publish().
   void watch(bool published);
-  // False if the mount table cannot be read.
+  // Returns false if the mount table cannot be read.
   [[nodiscard]] bool publish();
-  // -1: until something changes.
+  // Returns the timeout for poll(2), or -1 for none.
   [[nodiscard]] int timeout_milliseconds(bool published) const;
 
-  const std::optional<model::KubeletRoot> kubelet_;
+  const std::optional<filesystem::KubeletRoot> kubelet_;
   CallFailures& failures_;
-  const KnowsGroup knows_group_;
+  const IsConfiguredGroup is_configured_group_;
   const KernelTables tables_;
   server::Broadcast<v1::VolumesInUse> feed_;
   UniqueFd mounts_;

@@ -10,9 +10,9 @@
 #include <filesystem>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/ipc/version.hpp"
-#include "lvmd/transfers/launcher/mover_processes.hpp"
+#include "lvmd/transfers/launcher/mover_launcher.hpp"
 #include "lvmd/transfers/launcher/movers.hpp"
 #include "lvmd/transfers/launcher/restic_probe.hpp"
 #include "lvmd/transfers/launcher/systemd_units.hpp"
@@ -25,8 +25,7 @@ using supervisor::Clock;
 constexpr std::uint32_t kStallSeconds = 600;
 constexpr const char* kCacheDirectory = "/var/cache/lvmd/restic";
 
-// Creates the folder, and sets its mode and group.
-Status make_folder(const std::string& path, mode_t mode, gid_t group) {
+Status make_directory(const std::string& path, mode_t mode, gid_t group) {
   std::error_code error;
   std::filesystem::create_directories(std::filesystem::path{path}.parent_path(), error);
   if (::mkdir(path.c_str(), mode) != 0 && errno != EEXIST) return fail_errno(errno, path);
@@ -54,7 +53,7 @@ internal::MoverSettings settings(const supervisor::ModuleContext& context) {
   settings.set_cache_directory(kCacheDirectory);
   settings.set_stall_seconds(kStallSeconds);
   settings.set_version(std::string{ipc::version()});
-  // Without systemd there is no unit.
+  // The memory limit is a property of the unit, so it applies only with systemd.
   if (sd_booted() > 0) settings.set_memory_limit_bytes(limits.memory_mib << 20U);
   return settings;
 }
@@ -124,7 +123,7 @@ class SupervisorModule final : public supervisor::Module {
   void take_version(const Result<ResticVersion>& found) {
     internal::Restic restic;
     if (found) {
-      movers_.use_restic(*found);
+      movers_.set_restic_version(*found);
     } else {
       log::info(fmt::format("transfers are disabled: {}", found.error().message));
       restic.set_problem(found.error().message);
@@ -147,10 +146,10 @@ class SupervisorModule final : public supervisor::Module {
 Result<std::unique_ptr<supervisor::Module>> make_supervisor_module(
     const supervisor::ModuleContext& context, supervisor::Host& host) {
   // The server's group may read the records.
-  RETURN_IF_ERROR(make_folder(record_directory(context), 0750, context.server.gid));
-  RETURN_IF_ERROR(make_folder(kCacheDirectory, 0700, 0));
+  RETURN_IF_ERROR(make_directory(record_directory(context), 0750, context.server.gid));
+  RETURN_IF_ERROR(make_directory(kCacheDirectory, 0700, 0));
   // The default root of local repositories.
-  RETURN_IF_ERROR(make_folder(context.state_directory + "/repositories", 0700, 0));
+  RETURN_IF_ERROR(make_directory(context.state_directory + "/repositories", 0700, 0));
   return std::make_unique<SupervisorModule>(context, host);
 }
 

@@ -1,4 +1,5 @@
-// The supervisor's module for movers and the version of restic.
+// The part of the supervisor (lvmd's privileged parent process) that starts movers (one process per
+// backup, restore, backup deletion or repository check) and detects the version of restic.
 #pragma once
 
 #include <memory>
@@ -7,7 +8,7 @@
 
 namespace lvmd::transfers {
 
-// An Error names the missing program or folder. `host` must outlive the module.
+// Creates the directories for transfers, or returns an error. `host` must outlive the module.
 [[nodiscard]] Result<std::unique_ptr<supervisor::Module>> make_supervisor_module(
     const supervisor::ModuleContext& context, supervisor::Host& host);
 

@@ -7,27 +7,58 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <string>
 #include <utility>
 
-#include "lvmd/base/files.hpp"
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/ipc/wipe.hpp"
-#include "lvmd/transfers/launcher/job_check.hpp"
-#include "lvmd/transfers/record/expiry.hpp"
-#include "lvmd/transfers/record/interruption.hpp"
-#include "lvmd/transfers/record/liveness.hpp"
+#include "lvmd/model/names.hpp"
+#include "lvmd/transfers/record/job.hpp"
+#include "lvmd/transfers/record/location.hpp"
+#include "lvmd/transfers/record/record.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
 
 namespace lvmd::transfers {
 namespace {
 
+Status check_device(const internal::VolumeDevice& device,
+                    std::span<const std::string> volume_groups,
+                    const std::filesystem::path& sysfs) {
+  if (std::ranges::find(volume_groups, device.volume_group()) == volume_groups.end())
+    return fail(Code::kInvalidArgument, "volume group \"{}\" is not configured",
+                device.volume_group());
+  const std::string number = fmt::format("{}:{}", device.major(), device.minor());
+  const std::filesystem::path directory = sysfs / "dev/block" / number / "dm";
+  const std::string name = first_line(directory / "name");
+  if (name == model::dm_device_name(device.volume_group(), device.name()) &&
+      first_line(directory / "uuid") == device.uuid())
+    return {};
+  return fail(
+      Code::kFailedPrecondition,
+      "device {} is no longer volume {}/{} (it is now {}): the device has changed; try again",
+      number, device.volume_group(), device.name(),
+      name.empty() ? "not a device-mapper device" : name);
+}
+
+}  // namespace
+
+Status check_mover_job(const internal::MoverJob& job, const config::TransferSettings& limits,
+                       std::span<const std::string> volume_groups,
+                       const std::filesystem::path& sysfs) {
+  RETURN_IF_ERROR(check_job(job));
+  RETURN_IF_ERROR(check_settings(job.settings()));
+  RETURN_IF_ERROR(
+      check_below_roots("repository.location", job.repository().location(), limits.local_roots));
+  return job.has_device() ? check_device(job.device(), volume_groups, sysfs) : Status{};
+}
+
+namespace {
+
 Time wall_clock() { return std::chrono::system_clock::now(); }
 
-// Returns a sealed memfd that contains the serialized job with its credentials [P-XFER-5]. Its
-// offset is 0; close-on-exec is set.
+// Returns a sealed memfd, at offset 0, with the serialized job and its credentials [P-XFER-5].
 Result<UniqueFd> seal_job(const internal::MoverJob& job) {
   UniqueFd fd{::memfd_create("lvmd-mover-job", MFD_ALLOW_SEALING | MFD_CLOEXEC)};
   if (!fd) return fail_errno(errno, "memfd_create");
@@ -41,12 +72,12 @@ Result<UniqueFd> seal_job(const internal::MoverJob& job) {
   return fd;
 }
 
-// A record whose mover could not be started.
-internal::TransferRecord failed(const internal::TransferRecord& record, const Error& why,
+// Returns the record for a mover that could not be started.
+internal::TransferRecord failed(const internal::TransferRecord& record, const Error& error,
                                 Time now) {
-  internal::TransferRecord ended = interrupted(record, now);
+  internal::TransferRecord ended = as_interrupted(record, now);
   ended.mutable_transfer()->mutable_error()->set_reason("MoverFailed");
-  ended.mutable_transfer()->mutable_error()->set_message(why.message);
+  ended.mutable_transfer()->mutable_error()->set_message(error.message);
   return ended;
 }
 
@@ -54,11 +85,11 @@ internal::TransferRecord failed(const internal::TransferRecord& record, const Er
 
 Movers::Movers(MoversSpec spec, std::unique_ptr<MoverLauncher> launcher, Reply reply)
     : spec_(std::move(spec)), launcher_(std::move(launcher)), reply_(std::move(reply)) {
-  tidy_records(wall_clock());
+  clean_up_records(wall_clock());
 }
 
-void Movers::use_restic(const ResticVersion& version) {
-  spec_.settings.set_restic_excludes_xattrs(version >= kExcludesXattrs);
+void Movers::set_restic_version(const ResticVersion& version) {
+  spec_.settings.set_restic_excludes_xattrs(version >= kMinVersionForExcludeXattr);
 }
 
 void Movers::handle(internal::TransferRequest request) {
@@ -71,39 +102,39 @@ void Movers::handle(internal::TransferRequest request) {
     case internal::TransferRequest::REQUEST_NOT_SET:
       break;
   }
-  answer(request.number(), fail(Code::kInternal, "a transfer request without content"));
+  send_reply(request.number(), fail(Code::kInternal, "transfer request has no operation"));
 }
 
 void Movers::start(std::uint64_t number, internal::MoverJob& job) {
   const auto now = wall_clock();
   *job.mutable_settings() = spec_.settings;
   if (auto valid = check_mover_job(job, spec_.limits, spec_.volume_groups(), spec_.sysfs); !valid)
-    return answer(number, valid);
+    return send_reply(number, valid);
   const TransferKey key{.operation = job.operation(), .id = job.id()};
-  tidy_records(now);
+  clean_up_records(now);
   const auto attempt = next_attempt(key, now);
-  if (!attempt) return answer(number, std::unexpected(attempt.error()));
+  if (!attempt) return send_reply(number, std::unexpected(attempt.error()));
   if (running(now) >= spec_.limits.max_running)
-    return answer(number,
-                  fail(Code::kResourceExhausted,
-                       "{} transfers are running, which is the limit transfers.max-running of "
-                       "lvmd.yaml: try again later",
-                       spec_.limits.max_running)
-                      .because(reason::kTooManyTransfers)
-                      .with(key::kLimit, spec_.limits.max_running));
+    return send_reply(number,
+                      fail(Code::kResourceExhausted,
+                           "{} transfers are running, which is the limit (transfers.max-running in "
+                           "lvmd.yaml): try again later",
+                           spec_.limits.max_running)
+                          .because(reason::kTooManyTransfers)
+                          .with(key::kLimit, spec_.limits.max_running));
   job.set_attempt(*attempt);
   auto sealed = seal_job(job);
-  if (!sealed) return answer(number, std::unexpected(sealed.error()));
+  if (!sealed) return send_reply(number, std::unexpected(sealed.error()));
   internal::TransferRecord record = new_record(job, now);
   const std::filesystem::path directory{spec_.settings.record_directory()};
-  if (auto written = write_record(directory, record); !written) return answer(number, written);
+  if (auto written = write_record(directory, record); !written) return send_reply(number, written);
   starting_.insert(key);
   launcher_->start(
       mover_unit(job, spec_.program, spec_.limits), std::move(*sealed),
       [this, number, key, directory, record = std::move(record)](const Status& started) {
         starting_.erase(key);
         if (started) {
-          log::info(fmt::format("the mover of {} has been started", describe(key)),
+          log::info(fmt::format("started the mover process for {}", describe(key)),
                     {{log::kTransfer, describe(key)}});
         } else if (!is_live(directory, record, wall_clock(), std::chrono::seconds{0})) {
           // The server can show the failure without waiting for the start timeout.
@@ -111,23 +142,23 @@ void Movers::start(std::uint64_t number, internal::MoverJob& job) {
               write_record(directory, failed(record, started.error(), wall_clock()));
           if (!written) log::error(written.error().message);
         }
-        answer(number, started);
+        send_reply(number, started);
       });
 }
 
 void Movers::cancel(std::uint64_t number, const v1::TransferName& name) {
   const TransferKey key{.operation = name.operation(), .id = name.id()};
-  if (auto valid = check_key(key); !valid) return answer(number, valid);
-  log::info(fmt::format("cancelling {}: its mover is requested to end", describe(key)),
+  if (auto valid = check_key(key); !valid) return send_reply(number, valid);
+  log::info(fmt::format("cancelling {}: stopping its mover process", describe(key)),
             {{log::kTransfer, describe(key)}});
-  launcher_->stop(key, [this, number](const Status& stopped) { answer(number, stopped); });
+  launcher_->stop(key, [this, number](const Status& stopped) { send_reply(number, stopped); });
 }
 
 Result<std::uint32_t> Movers::next_attempt(const TransferKey& key, Time now) const {
   const std::filesystem::path directory{spec_.settings.record_directory()};
   const auto record = read_record(directory, key);
   if (!record && record.error().code == Code::kNotFound) return 1U;
-  // An unreadable record has no attempt to count from.
+  // The previous attempt number is unknown if the record is unreadable.
   if (!record) {
     log::warning(record.error().message);
     return 1U;
@@ -149,7 +180,7 @@ std::size_t Movers::running(Time now) const {
   }));
 }
 
-void Movers::tidy_records(Time now) const {
+void Movers::clean_up_records(Time now) const {
   const std::filesystem::path directory{spec_.settings.record_directory()};
   const auto records = list_records(directory);
   if (!records) return log::warning(records.error().message);
@@ -157,16 +188,17 @@ void Movers::tidy_records(Time now) const {
     if (!record || has_ended(record->transfer().phase()) || starting_.contains(key) ||
         is_live(directory, *record, now, kStartTimeout))
       continue;
-    const auto settled = settle_interrupted(directory, key, now);
+    const auto settled = record_interruption(directory, key, now);
     if (!settled) log::warning(settled.error().message);
     if (settled && *settled)
-      log::warning(fmt::format("the mover of {} has died", describe(key)),
+      log::warning(fmt::format("the mover process for {} has died", describe(key)),
                    {{log::kTransfer, describe(key)}});
   }
-  if (const auto expired = expire(directory, now); !expired) log::warning(expired.error().message);
+  if (const auto expired = remove_expired(directory, now); !expired)
+    log::warning(expired.error().message);
 }
 
-void Movers::answer(std::uint64_t number, const Status& result) const {
+void Movers::send_reply(std::uint64_t number, const Status& result) const {
   internal::TransferReply reply;
   reply.set_number(number);
   if (!result) *reply.mutable_error() = ipc::to_proto(result.error());

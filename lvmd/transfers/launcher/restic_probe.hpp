@@ -1,38 +1,68 @@
-// Reads the version of the host's restic without blocking the supervisor's loop [P-XFER-17].
+// Detects the version of the host's restic and checks that transfers can use it [P-XFER-17].
 #pragma once
 
 #include <chrono>
+#include <compare>
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 
-#include "lvmd/base/process.hpp"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/transfers/launcher/restic_version.hpp"
+#include "lib/base/process.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 
 namespace lvmd::transfers {
 
-// One thread. The program has ten seconds, and its output must fit a pipe. A slower program is
-// killed and run again half a minute later, because a host that boots can be that slow.
+struct ResticVersion {
+  int major = 0;
+  int minor = 0;
+  int patch = 0;
+
+  friend auto operator<=>(const ResticVersion&, const ResticVersion&) = default;
+};
+
+// The first version that supports sparse restores and reports restore progress.
+inline constexpr ResticVersion kMinResticVersion{.major = 0, .minor = 17, .patch = 0};
+
+// The first version whose restore can exclude extended attributes: --exclude-xattr.
+inline constexpr ResticVersion kMinVersionForExcludeXattr{.major = 0, .minor = 18, .patch = 0};
+
+// Parses the output of `restic version`: "restic 0.18.1 compiled with go1.24.4 on linux/amd64".
+[[nodiscard]] std::optional<ResticVersion> parse_restic_version(std::string_view output);
+
+// The advice that ends an error message about a missing or unsuitable restic.
+inline constexpr std::string_view kResticInstallHint =
+    "install restic from your distribution or https://restic.net, set its path in "
+    "transfers.restic of lvmd.yaml, and restart lvmd";
+
+[[nodiscard]] std::string to_string(const ResticVersion& version);
+
+// Parses `output` of `restic version`. Returns FailedPrecondition if the version is unusable.
+[[nodiscard]] Result<ResticVersion> usable_version(std::string_view program,
+                                                   std::string_view output);
+
+// Runs `restic version` without blocking. The output must fit in the pipe buffer. After a timeout
+// of 10 s, the probe kills the process and retries 30 s later, because a booting host can be that
+// slow. Not thread-safe.
 class ResticProbe {
  public:
   using Clock = std::chrono::steady_clock;
-  // The version, or an Error that says in one sentence why no transfer can start.
-  using Answer = std::function<void(const Result<ResticVersion>& found)>;
+  // Receives the version, or an Error that explains why no transfer can start.
+  using Callback = std::function<void(const Result<ResticVersion>& found)>;
 
-  // `answer` is called once for each run of the program; only after a killed program it is run
-  // again. It is called from the constructor when the program can't be started.
-  ResticProbe(std::string program, Answer answer);
+  // Calls `callback` once per attempt; only a timeout leads to another attempt. If restic cannot be
+  // started, the constructor itself calls `callback`.
+  ResticProbe(std::string program, Callback callback);
   ResticProbe(const ResticProbe&) = delete;
   ResticProbe& operator=(const ResticProbe&) = delete;
-  // Kills a program that still runs.
+  // Kills the process if it is still running.
   ~ResticProbe() = default;
 
-  // Call it on SIGCHLD.
+  // Reports the result if restic has exited. Call it on SIGCHLD.
   void reap();
   [[nodiscard]] std::optional<Clock::time_point> next_due() const;
-  // Call it when next_due() has passed.
+  // Handles the timeout or starts the retry. Call it when the time next_due() has passed.
   void process(Clock::time_point now);
 
  private:
@@ -40,12 +70,12 @@ class ResticProbe {
   [[nodiscard]] std::string read_output() const;
 
   const std::string program_;
-  const Answer answer_;
-  // Empty while the program is not running.
+  const Callback callback_;
+  // Empty while restic is not running.
   std::optional<Process> process_;
   Clock::time_point deadline_{};
   bool killed_ = false;
-  std::optional<Clock::time_point> again_;
+  std::optional<Clock::time_point> retry_at_;
 };
 
 }  // namespace lvmd::transfers

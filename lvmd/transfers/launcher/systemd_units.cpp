@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 
 namespace lvmd::transfers {
 namespace {
@@ -22,16 +22,16 @@ constexpr const char* kInterface = "org.freedesktop.systemd1.Manager";
 // For hosts without a message bus, as in systemctl.
 constexpr const char* kPrivateAddress = "unix:path=/run/systemd/private";
 
-constexpr auto kTimeLimit = 60s;
+constexpr auto kRequestTimeout = 60s;
 
-Status answer_of(int result, std::string_view what) {
+Status bus_status(int result, std::string_view what) {
   if (result >= 0) return {};
-  Error why = errno_error(-result, what);
-  why.code = Code::kUnavailable;
-  return std::unexpected(std::move(why));
+  Error error = errno_error(-result, what);
+  error.code = Code::kUnavailable;
+  return std::unexpected(std::move(error));
 }
 
-// Writes a message. After the first error all calls do nothing.
+// Builds a D-Bus message. After the first error, all calls do nothing.
 class Writer {
  public:
   explicit Writer(sd_bus_message* message) : message_(message) {}
@@ -40,7 +40,6 @@ class Writer {
   void append(const char* types, Args... args) {
     if (result_ >= 0) result_ = sd_bus_message_append(message_, types, args...);
   }
-  // Calls `write` for the contents of the container.
   template <typename Write>
   void contain(char kind, const char* contents, const Write& write) {
     if (result_ >= 0) result_ = sd_bus_message_open_container(message_, kind, contents);
@@ -122,10 +121,10 @@ class PropertyWriter {
   const std::string& name_;
 };
 
-Error mover_not_started(const std::string& unit, std::string_view why) {
+Error mover_not_started(const std::string& unit, std::string_view detail) {
   return make_error(Code::kUnavailable,
-                    "the mover was not started: systemd reports for {}: {}; see `journalctl -u {}`",
-                    unit, why, unit)
+                    "systemd could not start the mover unit {}: {}; see `journalctl -u {}`", unit,
+                    detail, unit)
       .because(reason::kMoverNotStarted);
 }
 
@@ -137,20 +136,20 @@ void SystemdUnits::start(const MoverUnit& unit, UniqueFd job, Done done) {
        .unit = unit,
        .input = std::move(job),
        .done = std::move(done),
-       .deadline = Clock::now() + kTimeLimit});
+       .deadline = Clock::now() + kRequestTimeout});
 }
 
 void SystemdUnits::stop(const TransferKey& key, Done done) {
   add({.owner = this,
        .unit_name = mover_unit_name(key.operation, key.id),
        .done = std::move(done),
-       .deadline = Clock::now() + kTimeLimit});
+       .deadline = Clock::now() + kRequestTimeout});
 }
 
-void SystemdUnits::add(Order order) {
-  orders_.push_back(std::move(order));
+void SystemdUnits::add(Request request) {
+  requests_.push_back(std::move(request));
   if (bus_ == nullptr)
-    if (const auto opened = open(); !opened) return lose(opened.error());
+    if (const auto opened = open(); !opened) return disconnect(opened.error());
   process(Clock::now());
 }
 
@@ -170,13 +169,12 @@ Status SystemdUnits::open() {
   if (result >= 0)
     result = sd_bus_match_signal_async(bus.get(), nullptr, kService, kPath, kInterface,
                                        "JobRemoved", &on_job_removed, nullptr, this);
-  // Without it systemd sends no signals over the message bus. An error of this call shows as
-  // missing signals.
+  // systemd sends signals over the message bus only to subscribers.
   if (result >= 0)
     result = sd_bus_call_method_async(
         bus.get(), nullptr, kService, kPath, kInterface, "Subscribe",
         [](sd_bus_message*, void*, sd_bus_error*) { return 0; }, nullptr, "");
-  RETURN_IF_ERROR(answer_of(result, "talk to systemd over D-Bus"));
+  RETURN_IF_ERROR(bus_status(result, "cannot communicate with systemd over D-Bus"));
   bus_ = std::move(bus);
   return {};
 }
@@ -191,10 +189,10 @@ std::optional<pollfd> SystemdUnits::polled() const {
 
 std::optional<MoverLauncher::Clock::time_point> SystemdUnits::next_due() const {
   std::optional<Clock::time_point> next;
-  for (const Order& order : orders_)
-    if (!next || order.deadline < *next) next = order.deadline;
+  for (const Request& request : requests_)
+    if (!next || request.deadline < *next) next = request.deadline;
   if (bus_ == nullptr) return next;
-  // The time is of CLOCK_MONOTONIC, as steady_clock.
+  // sd-bus uses CLOCK_MONOTONIC, as steady_clock does.
   std::uint64_t microseconds = 0;
   if (sd_bus_get_timeout(bus_.get(), &microseconds) < 0 || microseconds == UINT64_MAX) return next;
   const Clock::time_point due{std::chrono::microseconds{microseconds}};
@@ -205,75 +203,76 @@ void SystemdUnits::process(Clock::time_point now) {
   if (bus_ == nullptr) return;
   int result = 0;
   while ((result = sd_bus_process(bus_.get(), nullptr)) > 0) continue;
-  if (result < 0) return lose(answer_of(result, "talk to systemd over D-Bus").error());
+  if (result < 0)
+    return disconnect(bus_status(result, "cannot communicate with systemd over D-Bus").error());
   // Descriptors can be sent only after the peer has agreed to it.
   const bool ready = sd_bus_is_ready(bus_.get()) > 0;
-  for (auto it = orders_.begin(); it != orders_.end();) {
-    Order& order = *it++;
-    if (now >= order.deadline)
-      finish(order,
-             fail(Code::kUnavailable, "systemd has not answered the request for {} within {} s",
-                  order.unit_name, kTimeLimit.count())
+  for (auto it = requests_.begin(); it != requests_.end();) {
+    Request& request = *it++;
+    if (now >= request.deadline)
+      finish(request,
+             fail(Code::kUnavailable, "systemd did not respond to the request for {} within {} s",
+                  request.unit_name, kRequestTimeout.count())
                  .because(reason::kMoverNotStarted));
-    else if (ready && !order.sent)
-      if (auto sent = send(order); !sent) finish(order, sent);
+    else if (ready && !request.sent)
+      if (auto sent = send(request); !sent) finish(request, sent);
   }
 }
 
-Result<SystemdUnits::Message> SystemdUnits::message_of(const Order& order) const {
+Result<SystemdUnits::Message> SystemdUnits::build_message(const Request& request) const {
   sd_bus_message* made = nullptr;
-  const int result = sd_bus_message_new_method_call(bus_.get(), &made, kService, kPath, kInterface,
-                                                    order.unit ? "StartTransientUnit" : "StopUnit");
+  const int result =
+      sd_bus_message_new_method_call(bus_.get(), &made, kService, kPath, kInterface,
+                                     request.unit ? "StartTransientUnit" : "StopUnit");
   Message message{made};
-  RETURN_IF_ERROR(answer_of(result, "write to systemd"));
+  RETURN_IF_ERROR(bus_status(result, "cannot build the D-Bus request for systemd"));
   Writer writer{made};
-  writer.append("ss", order.unit_name.c_str(), order.unit ? "fail" : "replace");
-  if (order.unit) {
+  writer.append("ss", request.unit_name.c_str(), request.unit ? "fail" : "replace");
+  if (request.unit) {
     writer.contain('a', "(sv)", [&] {
-      for (const UnitProperty& property : mover_properties(*order.unit))
+      for (const UnitProperty& property : mover_properties(*request.unit))
         std::visit(PropertyWriter{writer, property.name}, property.value);
       const std::string input = "StandardInputFileDescriptor";
-      PropertyWriter{writer, input}.descriptor(order.input.get());
+      PropertyWriter{writer, input}.descriptor(request.input.get());
     });
     writer.append("a(sa(sv))", 0);
   }
-  RETURN_IF_ERROR(answer_of(writer.result(), "write to systemd"));
+  RETURN_IF_ERROR(bus_status(writer.result(), "cannot build the D-Bus request for systemd"));
   return message;
 }
 
-Status SystemdUnits::send(Order& order) {
-  ASSIGN_OR_RETURN(const auto message, message_of(order));
+Status SystemdUnits::send(Request& request) {
+  ASSIGN_OR_RETURN(const auto message, build_message(request));
   sd_bus_slot* slot = nullptr;
-  const int result =
-      sd_bus_call_async(bus_.get(), &slot, message.get(), &on_reply, &order,
-                        static_cast<std::uint64_t>(std::chrono::microseconds{kTimeLimit}.count()));
-  order.slot.reset(slot);
-  order.sent = result >= 0;
-  order.input.reset();
-  return answer_of(result, "send to systemd");
+  const int result = sd_bus_call_async(
+      bus_.get(), &slot, message.get(), &on_reply, &request,
+      static_cast<std::uint64_t>(std::chrono::microseconds{kRequestTimeout}.count()));
+  request.slot.reset(slot);
+  request.sent = result >= 0;
+  request.input.reset();
+  return bus_status(result, "cannot send the D-Bus request to systemd");
 }
 
-int SystemdUnits::on_reply(sd_bus_message* reply, void* order, sd_bus_error* /*error*/) {
-  auto& answered = *static_cast<Order*>(order);
-  answered.owner->take_reply(answered, reply);
+int SystemdUnits::on_reply(sd_bus_message* reply, void* request, sd_bus_error* /*error*/) {
+  auto& answered = *static_cast<Request*>(request);
+  answered.owner->handle_reply(answered, reply);
   return 0;
 }
 
-void SystemdUnits::take_reply(Order& order, sd_bus_message* reply) {
+void SystemdUnits::handle_reply(Request& request, sd_bus_message* reply) {
   if (const sd_bus_error* const error = sd_bus_message_get_error(reply); error != nullptr) {
     const std::string_view name = error->name == nullptr ? "" : error->name;
     const std::string_view text = error->message == nullptr ? name : error->message;
-    // The mover has ended already.
-    if (!order.unit && name == "org.freedesktop.systemd1.NoSuchUnit") return finish(order, {});
-    return finish(order, std::unexpected(mover_not_started(order.unit_name, text)));
+    // The mover has already exited.
+    if (!request.unit && name == "org.freedesktop.systemd1.NoSuchUnit") return finish(request, {});
+    return finish(request, std::unexpected(mover_not_started(request.unit_name, text)));
   }
-  if (!order.unit) return finish(order, {});
+  if (!request.unit) return finish(request, {});
   const char* job = nullptr;
   if (sd_bus_message_read(reply, "o", &job) < 0)
-    return finish(order, std::unexpected(mover_not_started(order.unit_name,
-                                                           "an answer without "
-                                                           "a job")));
-  order.job = job;
+    return finish(request, std::unexpected(mover_not_started(
+                               request.unit_name, "the response contains no systemd job")));
+  request.job = job;
 }
 
 int SystemdUnits::on_job_removed(sd_bus_message* signal, void* self, sd_bus_error* /*error*/) {
@@ -283,28 +282,28 @@ int SystemdUnits::on_job_removed(sd_bus_message* signal, void* self, sd_bus_erro
   const char* result = nullptr;
   if (sd_bus_message_read(signal, "uoss", &id, &job, &unit, &result) < 0) return 0;
   auto& units = *static_cast<SystemdUnits*>(self);
-  const auto found = std::ranges::find_if(
-      units.orders_, [job](const Order& order) { return !order.job.empty() && order.job == job; });
-  if (found == units.orders_.end()) return 0;
+  const auto found = std::ranges::find_if(units.requests_, [job](const Request& request) {
+    return !request.job.empty() && request.job == job;
+  });
+  if (found == units.requests_.end()) return 0;
   units.finish(*found, std::string_view{result} == "done"
                            ? Status{}
                            : std::unexpected(mover_not_started(
-                                 found->unit_name, fmt::format("its job ended with {}", result))));
+                                 found->unit_name, fmt::format("the job result is {}", result))));
   return 0;
 }
 
-void SystemdUnits::finish(const Order& order, Status result) {
-  const Done done = order.done;
-  orders_.remove_if([&order](const Order& other) { return &other == &order; });
+void SystemdUnits::finish(const Request& request, Status result) {
+  const Done done = request.done;
+  requests_.remove_if([&request](const Request& other) { return &other == &request; });
   done(std::move(result));
 }
 
-void SystemdUnits::lose(const Error& why) {
-  log::warning(why.message);
-  const auto lost = std::exchange(orders_, {});
-  for (const Order& order : lost)
-    order.done(std::unexpected(Error{why}.because(reason::kMoverNotStarted)));
-  // The bus is closed after the slots of its orders.
+void SystemdUnits::disconnect(const Error& error) {
+  log::warning(error.message);
+  const auto lost = std::exchange(requests_, {});
+  for (const Request& request : lost)
+    request.done(std::unexpected(Error{error}.because(reason::kMoverNotStarted)));
   const Bus gone = std::exchange(bus_, nullptr);
 }
 

@@ -1,4 +1,4 @@
-// Runs movers as transient systemd units over D-Bus, without blocking.
+// Runs movers (one process per backup or other transfer) as transient systemd units, using D-Bus.
 #pragma once
 
 #include <systemd/sd-bus.h>
@@ -6,13 +6,13 @@
 #include <list>
 #include <string>
 
-#include "lvmd/base/unique_c.hpp"
+#include "lib/base/unique_c.hpp"
 #include "lvmd/transfers/launcher/mover_launcher.hpp"
 
 namespace lvmd::transfers {
 
-// The connection is opened at the first use, and again after it was lost. An order that systemd
-// does not answer within a minute fails with Unavailable.
+// Connects on first use and reconnects after losing the connection. Never blocks. A request fails
+// with Unavailable if systemd does not respond within a minute.
 class SystemdUnits final : public MoverLauncher {
  public:
   SystemdUnits() = default;
@@ -32,34 +32,34 @@ class SystemdUnits final : public MoverLauncher {
   using Message = UniqueC<sd_bus_message, &sd_bus_message_unref>;
   using Slot = UniqueC<sd_bus_slot, &sd_bus_slot_unref>;
 
-  struct Order {
+  struct Request {
     SystemdUnits* owner;
     std::string unit_name;
-    // Set for a start; absent for a stop.
+    // Set for a start request, empty for a stop request.
     std::optional<MoverUnit> unit{};
     UniqueFd input{};
     Done done;
     Clock::time_point deadline;
     bool sent = false;
-    // The systemd job of a start. Its result ends the order.
+    // The systemd job of a start request. The job's result completes the request.
     std::string job{};
     Slot slot{};
   };
 
-  static int on_reply(sd_bus_message* reply, void* order, sd_bus_error* error);
+  static int on_reply(sd_bus_message* reply, void* request, sd_bus_error* error);
   static int on_job_removed(sd_bus_message* signal, void* self, sd_bus_error* error);
 
-  void add(Order order);
+  void add(Request request);
   [[nodiscard]] Status open();
-  [[nodiscard]] Result<Message> message_of(const Order& order) const;
-  [[nodiscard]] Status send(Order& order);
-  void take_reply(Order& order, sd_bus_message* reply);
-  void finish(const Order& order, Status result);
-  void lose(const Error& why);
+  [[nodiscard]] Result<Message> build_message(const Request& request) const;
+  [[nodiscard]] Status send(Request& request);
+  void handle_reply(Request& request, sd_bus_message* reply);
+  void finish(const Request& request, Status result);
+  void disconnect(const Error& error);
 
-  // Declared after the bus, so that the slots of orders are released first.
+  // The bus is declared first, so that the slots of the requests are released before it.
   Bus bus_;
-  std::list<Order> orders_;
+  std::list<Request> requests_;
 };
 
 }  // namespace lvmd::transfers

@@ -3,11 +3,11 @@
 #include <utility>
 #include <variant>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/probe/journal.hpp"
+#include "lib/base/log.hpp"
+#include "lib/fs_types/fs_type.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
 #include "lvmd/transfers/mover/task.hpp"
-#include "lvmd/transfers/mover/volume_mount.hpp"
+#include "lvmd/transfers/mover/volume.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
@@ -25,23 +25,23 @@ class NoTarget : public BlockTarget {
 };
 
 TransferFailure unreadable(const Task& task, std::string_view what) {
-  return {.error =
-              transfer_error(code::kBackup, cause::kMoverFailed,
-                             fmt::format("cannot read all of volume {}: {}: check its file system",
-                                         task.volume.name, what))};
+  return {.error = transfer_error(
+              code::kBackup, cause::kMoverFailed,
+              fmt::format("cannot read every file on volume {} ({}): check its file system",
+                          task.volume.name, what))};
 }
 
-StepResult<Snapshot> store_files(const Task& task, const SnapshotTags& tags) {
+StepResult<Snapshot> create_file_backup(const Task& task, const SnapshotTags& tags) {
   auto mounted = VolumeMount::make(read_only_spec(task.volume, tags.fs_type));
   if (!mounted)
     return failed(code::kVolumeMount, cause::kMoverFailed,
                   fmt::format("volume {}: {}", task.volume.name, mounted.error().message));
   task.record().step("copying");
   BackupSummary summary;
-  const LineCutter lines{[&](std::string_view line) -> std::optional<TransferFailure> {
+  const LineSplitter lines{[&](std::string_view line) -> std::optional<TransferFailure> {
     const OutputMessage message = parse_output(line);
     if (const auto* status = std::get_if<StatusMessage>(&message))
-      return take_status(task, *status);
+      return update_progress(task, *status);
     if (const auto* end = std::get_if<BackupSummary>(&message)) summary = *end;
     return std::nullopt;
   }};
@@ -52,9 +52,9 @@ StepResult<Snapshot> store_files(const Task& task, const SnapshotTags& tags) {
   };
   const auto ended = task.restic.call({.name = "backup",
                                        .command = task.restic.commands().back_up_files(tags),
-                                       .silent = false,
+                                       .reads_are_progress = false,
                                        .with_capabilities = true,
-                                       .expected = {0, kIncomplete},
+                                       .expected_exit_codes = {0, kIncomplete},
                                        .on_output = lines,
                                        .on_error = on_error});
   if (ended && *ended == kIncomplete && !summary.snapshot_id.empty()) {
@@ -63,9 +63,9 @@ StepResult<Snapshot> store_files(const Task& task, const SnapshotTags& tags) {
     RETURN_IF_ERROR(forgotten);
   }
   RETURN_IF_ERROR(ended);
-  if (*ended == kIncomplete) return std::unexpected(unreadable(task, "some of its files"));
+  if (*ended == kIncomplete) return std::unexpected(unreadable(task, "restic skipped some files"));
   if (summary.snapshot_id.empty())
-    return failed(code::kBackup, cause::kMoverFailed, "restic ended without making a snapshot");
+    return failed(code::kBackup, cause::kMoverFailed, "restic exited without creating a snapshot");
   if (auto unmounted = mounted->unmount(); !unmounted)
     return failed(code::kVolumeMount, cause::kMoverFailed, unmounted.error().message);
   v1::Progress& progress = *task.transfer().mutable_progress();
@@ -76,30 +76,32 @@ StepResult<Snapshot> store_files(const Task& task, const SnapshotTags& tags) {
   return Snapshot{.id = summary.snapshot_id, .time = {}, .tags = to_tags(tags)};
 }
 
-// Why the files of the volume cannot be backed up, as the rest of a sentence; empty if they can.
-std::string_view why_not_files(const Task& task) {
+// Returns why a file-level backup is impossible, to follow "volume X", or "" if it is possible.
+std::string_view file_backup_obstacle(const Task& task) {
   if (task.job.device().mode() == internal::VolumeDevice::BLOCK)
-    return "is a raw block volume, which a transfer never mounts";
+    return "is a raw block volume, which lvmd never mounts for a backup";
   if (task.job.device().mode() != internal::VolumeDevice::FILESYSTEM)
-    return "may be a raw block volume, because lvmd has mounted neither it nor its source";
-  if (!task.contents.fs_type) return "has no file system that lvmd can mount (ext4, xfs, btrfs)";
-  if (!probe::is_journal_clean(task.volume.fd.get(), *task.contents.fs_type))
-    return "has unapplied changes in its journal, which a backup of files would lose";
+    return "may be a raw block volume, because lvmd has never mounted it or its source volume";
+  const fs_types::FsType* const type = fs_types::find(task.contents.fs_type.value_or(""));
+  if (type == nullptr) return "has no file system that lvmd can mount";
+  if (!type->is_journal_clean(task.volume.fd.get()))
+    return "has unapplied changes in its journal, which a file-level backup would lose";
   // Before Linux 6.7 the kernel refuses a second device with the fsid of a mounted btrfs.
-  if (task.job.mode() == v1::MODE_AUTO && task.contents.fs_type == "btrfs" &&
-      !VolumeMount::make(read_only_spec(task.volume, "btrfs")))
-    return "has a btrfs that the kernel does not mount beside its source";
+  if (task.job.mode() == v1::MODE_AUTO && type->set_fsid != nullptr &&
+      !VolumeMount::make(read_only_spec(task.volume, std::string{type->name})))
+    return "has a file system that the kernel cannot mount while its source is mounted";
   return {};
 }
 
-StepResult<Snapshot> store(const Task& task) {
-  const std::string_view obstacle = why_not_files(task);
+StepResult<Snapshot> create_snapshot(const Task& task) {
+  const std::string_view obstacle = file_backup_obstacle(task);
   if (task.job.mode() == v1::MODE_FILES && !obstacle.empty())
     return failed(
         code::kVolumeMount, cause::kMoverFailed,
         fmt::format("volume {} {}: back it up in mode BLOCKS", task.volume.name, obstacle));
   if (task.job.mode() == v1::MODE_AUTO && !obstacle.empty())
-    log::notice(fmt::format("volume {} {}: copying blocks", task.volume.name, obstacle));
+    log::notice(fmt::format("volume {} {}: making a block-level backup instead of a file-level one",
+                            task.volume.name, obstacle));
   const bool files = obstacle.empty() && task.job.mode() != v1::MODE_BLOCKS;
   const internal::VolumeDevice& device = task.job.device();
   const SnapshotTags tags{.backup_id = task.job.id(),
@@ -107,12 +109,12 @@ StepResult<Snapshot> store(const Task& task) {
                           .fs_type = task.contents.fs_type.value_or(device.recorded_fs_type()),
                           .size_bytes = task.volume.size_bytes,
                           .block_volume = device.mode() == internal::VolumeDevice::BLOCK};
-  return files ? store_files(task, tags) : store_blocks(task, tags);
+  return files ? create_file_backup(task, tags) : create_block_backup(task, tags);
 }
 
 }  // namespace
 
-std::optional<TransferFailure> take_status(const Task& task, const StatusMessage& status) {
+std::optional<TransferFailure> update_progress(const Task& task, const StatusMessage& status) {
   v1::Progress& progress = *task.transfer().mutable_progress();
   progress.set_total_bytes(status.total_bytes);
   progress.set_done_bytes(status.done_bytes);
@@ -123,21 +125,21 @@ std::optional<TransferFailure> take_status(const Task& task, const StatusMessage
 
 StepResult<void> back_up(const Task& task) {
   ASSIGN_OR_RETURN(const auto there, task.restic.open());
-  if (!there) RETURN_IF_ERROR(task.restic.make());
-  RETURN_IF_ERROR(task.restic.remove_dead_locks());
+  if (!there) RETURN_IF_ERROR(task.restic.create_repository());
+  RETURN_IF_ERROR(task.restic.remove_stale_locks());
   ASSIGN_OR_RETURN(const auto known, task.restic.snapshots_of(task.job.id()));
   ASSIGN_OR_RETURN(const auto stored,
-                   known.empty() ? store(task) : StepResult<Snapshot>{known.front()});
+                   known.empty() ? create_snapshot(task) : StepResult<Snapshot>{known.front()});
 
   const SnapshotTags tags = parse_tags(stored.tags);
   task.transfer().set_snapshot_id(stored.id);
   task.transfer().set_mode(tags.mode);
   task.transfer().set_fs_type(tags.fs_type);
   task.transfer().set_block_volume(tags.block_volume);
-  return task.job.verify() ? verify_stored(task, stored) : StepResult<void>{};
+  return task.job.verify() ? verify_backup(task, stored) : StepResult<void>{};
 }
 
-StepResult<void> verify_stored(const Task& task, const Snapshot& snapshot) {
+StepResult<void> verify_backup(const Task& task, const Snapshot& snapshot) {
   task.supervision().set_code(code::kVerification);
   task.record().step("verifying");
   const std::uint64_t total = task.transfer().progress().total_bytes();
@@ -163,7 +165,7 @@ StepResult<void> verify_stored(const Task& task, const Snapshot& snapshot) {
   const auto ended = task.restic.call(
       {.name = "dump",
        .command = blocks ? commands.dump_blocks(snapshot.id) : commands.dump_files(snapshot.id),
-       .silent = false,
+       .reads_are_progress = false,
        .on_output = on_output});
   if (!ended) {
     if (ended.error().error.reason() == cause::kDamaged)

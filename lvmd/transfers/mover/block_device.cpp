@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "lvmd/base/files.hpp"
+#include "lib/base/files.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
@@ -33,15 +33,15 @@ Result<std::unique_ptr<BlockDevice>> BlockDevice::open(
   UniqueFd fd{::open(path.c_str(), O_RDWR | O_EXCL | O_CLOEXEC)};
   if (!fd) return fail_errno(errno, fmt::format("open {} for writing", path));
   const off_t size = ::lseek(fd.get(), 0, SEEK_END);
-  if (size < 0) return fail_errno(errno, fmt::format("size of {}", path));
+  if (size < 0) return fail_errno(errno, fmt::format("get the size of {}", path));
   return std::unique_ptr<BlockDevice>{new BlockDevice{
       std::move(fd), path, static_cast<std::uint64_t>(size), std::move(on_progress)}};
 }
 
 Status BlockDevice::begin(std::uint64_t device_size) {
   if (device_size > size_)
-    return fail(Code::kOutOfRange, "{} has {} bytes, but the stream contains a device of {} bytes",
-                path_, size_, device_size);
+    return fail(Code::kOutOfRange, "{} has {} bytes, but the backed-up device had {} bytes", path_,
+                size_, device_size);
   stream_size_ = device_size;
   return {};
 }
@@ -54,11 +54,12 @@ Status BlockDevice::write(std::uint64_t offset, std::string_view bytes) {
 }
 
 Status BlockDevice::zero_up_to(std::uint64_t offset) {
-  // The buffered edges are initially zeros.
+  // The buffers for the first and the last MiB are already zeroed.
   offset_ = std::max<std::uint64_t>(offset_, head_.size());
   const std::uint64_t end = std::min(offset, tail_offset_);
   while (offset_ < end) {
-    const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(end - offset_, kMaxRun));
+    const auto count =
+        static_cast<std::size_t>(std::min<std::uint64_t>(end - offset_, kMaxRunBytes));
     ASSIGN_OR_RETURN(const auto there,
                      read_at(fd_.get(), offset_, count, fmt::format("read {}", path_)));
     if (there.size() != count)
@@ -66,7 +67,7 @@ Status BlockDevice::zero_up_to(std::uint64_t offset) {
     for (std::size_t at = 0; at < count; at += kBlockSize) {
       const std::string_view block = std::string_view{there}.substr(at, kBlockSize);
       if (is_zero(block)) continue;
-      RETURN_IF_ERROR(put_now(offset_ + at, std::string(block.size(), '\0')));
+      RETURN_IF_ERROR(write_unbuffered(offset_ + at, std::string(block.size(), '\0')));
     }
     offset_ += count;
     RETURN_IF_ERROR(on_progress_(offset_));
@@ -84,7 +85,7 @@ Status BlockDevice::put(std::uint64_t offset, std::string_view bytes) {
       tail_.replace(offset - tail_offset_, count, bytes);
     } else {
       count = static_cast<std::size_t>(std::min<std::uint64_t>(count, tail_offset_ - offset));
-      RETURN_IF_ERROR(put_now(offset, bytes.substr(0, count)));
+      RETURN_IF_ERROR(write_unbuffered(offset, bytes.substr(0, count)));
     }
     offset += count;
     bytes.remove_prefix(count);
@@ -92,7 +93,7 @@ Status BlockDevice::put(std::uint64_t offset, std::string_view bytes) {
   return {};
 }
 
-Status BlockDevice::put_now(std::uint64_t offset, std::string_view bytes) {
+Status BlockDevice::write_unbuffered(std::uint64_t offset, std::string_view bytes) {
   return write_all_at(fd_.get(), bytes, static_cast<off_t>(offset),
                       fmt::format("write to {}", path_));
 }
@@ -103,10 +104,9 @@ Status BlockDevice::finish() {
   // Only the first MiB of a new thick volume is zeros.
   ASSIGN_OR_RETURN(const auto old_tail,
                    read_at(fd_.get(), tail_offset_, tail_.size(), fmt::format("read {}", path_)));
-  // Writes the end before the beginning, because the signature at the beginning identifies the
-  // content.
-  if (tail_ != old_tail) RETURN_IF_ERROR(put_now(tail_offset_, tail_));
-  if (!is_zero(head_)) RETURN_IF_ERROR(put_now(0, head_));
+  // Writes the head last, because its signature identifies the content.
+  if (tail_ != old_tail) RETURN_IF_ERROR(write_unbuffered(tail_offset_, tail_));
+  if (!is_zero(head_)) RETURN_IF_ERROR(write_unbuffered(0, head_));
   if (::fsync(fd_.get()) != 0) return fail_errno(errno, fmt::format("flush {}", path_));
   return {};
 }

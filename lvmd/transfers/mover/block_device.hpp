@@ -1,4 +1,4 @@
-// Writes a stream of blocks to a volume.
+// Restores a block-level backup (see block_stream.hpp) to a volume.
 #pragma once
 
 #include <cstddef>
@@ -8,29 +8,26 @@
 #include <string>
 #include <string_view>
 
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
 
 namespace lvmd::transfers::mover {
 
-// Ranges without blocks in the stream become zeros. Zeros are written only where the device has
-// other data, so that blocks that were never written stay unallocated. The first and the last MiB
-// are written last: until then the volume counts as blank, and an interrupted restore can be
-// repeated.
-//
-// Not thread-safe.
+// Zeroes the ranges that the stream omits, but only where the device has other data, so that unused
+// thin blocks stay unallocated. Holds back the first and the last MiB until finish(). Until then
+// lvmd considers the volume blank, so an interrupted restore can be retried. Not thread-safe.
 class BlockDevice : public BlockTarget {
  public:
-  // Opens the device exclusively. `on_progress` is called with the current offset at least once for
-  // each MiB. An Error that it returns stops the writing.
+  // Opens the device exclusively. Calls `on_progress` with the current offset at least once per
+  // MiB, and stops writing if it returns an Error.
   [[nodiscard]] static Result<std::unique_ptr<BlockDevice>> open(
       const std::string& path, std::function<Status(std::uint64_t)> on_progress);
 
-  // OutOfRange when the device is smaller than the device of the stream.
+  // Returns OutOfRange if this device is smaller than the one that was backed up.
   [[nodiscard]] Status begin(std::uint64_t device_size) override;
   [[nodiscard]] Status write(std::uint64_t offset, std::string_view bytes) override;
-  // Completes the device after the end of the stream. On success all data has reached the device.
+  // Writes the remaining data and flushes the device. Call it after the end of the stream.
   [[nodiscard]] Status finish();
 
  private:
@@ -38,9 +35,9 @@ class BlockDevice : public BlockTarget {
               std::function<Status(std::uint64_t)> on_progress);
 
   [[nodiscard]] Status zero_up_to(std::uint64_t offset);
-  // Writes into the device or into the buffers of its edges.
+  // Writes to the device, except for the first and the last MiB, which it buffers.
   [[nodiscard]] Status put(std::uint64_t offset, std::string_view bytes);
-  [[nodiscard]] Status put_now(std::uint64_t offset, std::string_view bytes);
+  [[nodiscard]] Status write_unbuffered(std::uint64_t offset, std::string_view bytes);
 
   UniqueFd fd_;
   std::string path_;
@@ -48,8 +45,7 @@ class BlockDevice : public BlockTarget {
   std::function<Status(std::uint64_t)> on_progress_;
   std::uint64_t stream_size_ = 0;
   std::uint64_t offset_ = 0;
-  // The buffered edges: head_ starts at offset 0, tail_ at tail_offset_ and extends to the end of
-  // the device.
+  // Buffers for the first MiB and for the range from tail_offset_ to the end of the device.
   std::string head_;
   std::string tail_;
   std::uint64_t tail_offset_;

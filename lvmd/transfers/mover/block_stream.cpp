@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::string_view kMagic = "lvmdblk1";
 constexpr std::size_t kHeaderSize = 24;
-constexpr std::size_t kRunHeadSize = 16;
+constexpr std::size_t kRunHeaderSize = 16;
 constexpr std::uint64_t kTrailerOffset = std::numeric_limits<std::uint64_t>::max();
 
 template <typename Number>
@@ -26,7 +26,7 @@ Number number_at(std::string_view bytes, std::size_t at) {
   return number;
 }
 
-std::string run_head(std::uint64_t offset, std::size_t length) {
+std::string run_header(std::uint64_t offset, std::size_t length) {
   std::string head;
   append(head, offset);
   append(head, static_cast<std::uint32_t>(length));
@@ -35,7 +35,7 @@ std::string run_head(std::uint64_t offset, std::size_t length) {
 }
 
 Failure damaged(std::string_view what) {
-  return fail(Code::kOutOfRange, "the stream of blocks is damaged: {}", what);
+  return fail(Code::kOutOfRange, "the block-level backup is damaged: {}", what);
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ std::string BlockStreamWriter::runs(std::string_view content) {
     std::size_t end = at;
     while (end < content.size() && !is_zero(block(end)))
       end = std::min(end + kBlockSize, content.size());
-    bytes += run_head(offset_ + at, end - at);
+    bytes += run_header(offset_ + at, end - at);
     bytes += content.substr(at, end - at);
     at = end;
   }
@@ -78,15 +78,15 @@ std::string BlockStreamWriter::runs(std::string_view content) {
 
 std::string BlockStreamWriter::trailer() {
   hash_ = sha256_.finish();
-  return run_head(kTrailerOffset, hash_.size()) + hash_;
+  return run_header(kTrailerOffset, hash_.size()) + hash_;
 }
 
-std::size_t BlockStreamReader::wanted() const {
+std::size_t BlockStreamReader::part_size() const {
   switch (part_) {
     case Part::kHeader:
       return kHeaderSize;
-    case Part::kRunHead:
-      return kRunHeadSize;
+    case Part::kRunHeader:
+      return kRunHeaderSize;
     case Part::kRunData:
       return length_;
     case Part::kTrailer:
@@ -100,26 +100,26 @@ std::size_t BlockStreamReader::wanted() const {
 Status BlockStreamReader::add(std::string_view bytes) {
   while (!bytes.empty()) {
     if (part_ == Part::kEnd) return damaged("data follows the trailer");
-    const std::size_t count = std::min(wanted() - pending_.size(), bytes.size());
+    const std::size_t count = std::min(part_size() - pending_.size(), bytes.size());
     pending_.append(bytes.substr(0, count));
     bytes.remove_prefix(count);
-    if (pending_.size() < wanted()) return {};
+    if (pending_.size() < part_size()) return {};
     Status taken;
     switch (part_) {
       case Part::kHeader:
-        taken = take_header(pending_);
+        taken = parse_header(pending_);
         break;
-      case Part::kRunHead:
-        taken = take_run_head(pending_);
+      case Part::kRunHeader:
+        taken = parse_run_header(pending_);
         break;
       case Part::kRunData:
         sha256_.add(pending_);
         taken = target_.write(offset_, pending_);
         end_ = offset_ + length_;
-        part_ = Part::kRunHead;
+        part_ = Part::kRunHeader;
         break;
       case Part::kTrailer:
-        taken = take_trailer(pending_);
+        taken = parse_trailer(pending_);
         break;
       case Part::kEnd:
         break;
@@ -130,33 +130,33 @@ Status BlockStreamReader::add(std::string_view bytes) {
   return {};
 }
 
-Status BlockStreamReader::take_header(std::string_view bytes) {
+Status BlockStreamReader::parse_header(std::string_view bytes) {
   if (!bytes.starts_with(kMagic)) return damaged("it has no header");
   if (number_at<std::uint32_t>(bytes, 8) != kBlockSize) return damaged("unknown block size");
   device_size_ = number_at<std::uint64_t>(bytes, 16);
   sha256_.add(bytes);
-  part_ = Part::kRunHead;
+  part_ = Part::kRunHeader;
   return target_.begin(device_size_);
 }
 
-Status BlockStreamReader::take_run_head(std::string_view bytes) {
+Status BlockStreamReader::parse_run_header(std::string_view bytes) {
   offset_ = number_at<std::uint64_t>(bytes, 0);
   length_ = number_at<std::uint32_t>(bytes, 8);
-  if (number_at<std::uint32_t>(bytes, 12) != 0) return damaged("invalid header of a run");
+  if (number_at<std::uint32_t>(bytes, 12) != 0) return damaged("invalid header of a block range");
   if (offset_ == kTrailerOffset) {
     if (length_ != transfers::Sha256::kSize) return damaged("invalid trailer");
     part_ = Part::kTrailer;
     return {};
   }
   if (offset_ % kBlockSize != 0 || offset_ < end_ || offset_ >= device_size_ || length_ == 0 ||
-      length_ > kMaxRun || length_ > device_size_ - offset_)
-    return damaged("invalid offset or length of a run");
+      length_ > kMaxRunBytes || length_ > device_size_ - offset_)
+    return damaged("invalid offset or length of a block range");
   sha256_.add(bytes);
   part_ = Part::kRunData;
   return {};
 }
 
-Status BlockStreamReader::take_trailer(std::string_view bytes) {
+Status BlockStreamReader::parse_trailer(std::string_view bytes) {
   hash_ = sha256_.finish();
   if (bytes != hash_) return damaged("the hash does not match");
   part_ = Part::kEnd;

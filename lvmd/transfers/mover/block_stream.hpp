@@ -1,5 +1,4 @@
-// The stream format in which blocks are stored, an on-disk format [P-XFER-7]. Numbers are
-// little-endian.
+// The on-disk format of a block-level backup [P-XFER-7]. Numbers are little-endian.
 //
 //   header   8 bytes "lvmdblk1", u32 size of a block (65536), u32 0, u64 size of the device
 //   runs     u64 offset, u32 length, u32 0, then the bytes: blocks that are not all zeros, in the
@@ -7,7 +6,7 @@
 //            the block size, except for the last block of a device whose size is not a multiple.
 //   trailer  u64 2^64 - 1, u32 32, u32 0, then SHA-256 of everything before the trailer
 //
-// A stream that ends before its trailer or has another hash is damaged.
+// A stream is corrupt if it ends before its trailer or if the hash does not match.
 #pragma once
 
 #include <cstddef>
@@ -15,28 +14,27 @@
 #include <string>
 #include <string_view>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/transfers/record/sha256.hpp"
 
 namespace lvmd::transfers::mover {
 
 inline constexpr std::size_t kBlockSize = std::size_t{64} << 10U;
-inline constexpr std::size_t kMaxRun = std::size_t{1} << 20U;
+inline constexpr std::size_t kMaxRunBytes = std::size_t{1} << 20U;
 
 [[nodiscard]] bool is_zero(std::string_view bytes);
 
-// Creates the stream of a device from its content, which the caller passes in pieces. Not
-// thread-safe.
+// Encodes the content of a device as a stream, chunk by chunk. Not thread-safe.
 class BlockStreamWriter {
  public:
   explicit BlockStreamWriter(std::uint64_t device_size);
 
-  // Returns the header. Called first, once.
+  // Returns the start of the stream. Call it once, before runs().
   [[nodiscard]] std::string header();
-  // Returns the runs of the next `content`, which has at most kMaxRun bytes. The result is empty
-  // when the content is zeros. The size of every piece but the last is a multiple of kBlockSize.
+  // Encodes the next chunk of at most kMaxRunBytes bytes. The result is empty if the chunk is all
+  // zeros. The size of every chunk but the last must be a multiple of kBlockSize.
   [[nodiscard]] std::string runs(std::string_view content);
-  // Returns the trailer. Called once, after the content of the whole device.
+  // Returns the end of the stream. Call it once, after the last chunk.
   [[nodiscard]] std::string trailer();
   // The hash of everything before the trailer. Valid after trailer().
   [[nodiscard]] const std::string& hash() const { return hash_; }
@@ -62,27 +60,27 @@ class BlockTarget {
   [[nodiscard]] virtual Status write(std::uint64_t offset, std::string_view bytes) = 0;
 };
 
-// Parses a stream. A damaged stream is OutOfRange, because lvmd's codes do not include DataLoss;
-// every other error comes from the target. Not thread-safe.
+// Parses a stream. Returns OutOfRange for a corrupt stream, because lvmd has no DataLoss code.
+// Every other error comes from the target. Not thread-safe.
 class BlockStreamReader {
  public:
   explicit BlockStreamReader(BlockTarget& target) : target_(target) {}
 
-  // Parses the next bytes, in pieces of any size.
+  // Parses the next chunk, which may have any size.
   [[nodiscard]] Status add(std::string_view bytes);
-  // Called at the end of the input. OutOfRange when the stream has no trailer.
+  // Call it at the end of the input. Returns OutOfRange if the stream has no trailer.
   [[nodiscard]] Status finish() const;
   // Valid after finish() succeeded.
   [[nodiscard]] const std::string& hash() const { return hash_; }
   [[nodiscard]] std::uint64_t device_size() const { return device_size_; }
 
  private:
-  enum class Part { kHeader, kRunHead, kRunData, kTrailer, kEnd };
+  enum class Part { kHeader, kRunHeader, kRunData, kTrailer, kEnd };
 
-  [[nodiscard]] Status take_header(std::string_view bytes);
-  [[nodiscard]] Status take_run_head(std::string_view bytes);
-  [[nodiscard]] Status take_trailer(std::string_view bytes);
-  [[nodiscard]] std::size_t wanted() const;
+  [[nodiscard]] Status parse_header(std::string_view bytes);
+  [[nodiscard]] Status parse_run_header(std::string_view bytes);
+  [[nodiscard]] Status parse_trailer(std::string_view bytes);
+  [[nodiscard]] std::size_t part_size() const;
 
   BlockTarget& target_;
   Part part_ = Part::kHeader;
@@ -90,7 +88,7 @@ class BlockStreamReader {
   transfers::Sha256 sha256_;
   std::string hash_;
   std::uint64_t device_size_ = 0;
-  // The current run, and the end of the run before it.
+  // The offset and length of the current run, and the end of the previous run.
   std::uint64_t offset_ = 0;
   std::size_t length_ = 0;
   std::uint64_t end_ = 0;

@@ -10,17 +10,17 @@
 #include <utility>
 #include <variant>
 
-#include "lvmd/base/files.hpp"
+#include "lib/base/files.hpp"
 #include "lvmd/transfers/mover/block_device.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
 #include "lvmd/transfers/mover/task.hpp"
-#include "lvmd/transfers/mover/volume_mount.hpp"
+#include "lvmd/transfers/mover/volume.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
 
-// Produces the stream of the volume's device in pieces.
+// Reads the volume and encodes it as a block stream.
 class BlockSource {
  public:
   BlockSource(const Task& task, std::uint64_t size)
@@ -30,7 +30,7 @@ class BlockSource {
         size_(size),
         writer_(size) {}
 
-  // Returns the next piece; empty at the end.
+  // Returns the next chunk, or "" at the end.
   StepResult<std::string> next() {
     if (!fd_) return unreadable(errno_error(errno, path_));
     if (!begun_) {
@@ -40,7 +40,7 @@ class BlockSource {
     while (offset_ < size_) {
       if (auto failure = task_.supervision().check()) return std::unexpected(*std::move(failure));
       const auto count =
-          static_cast<std::size_t>(std::min<std::uint64_t>(size_ - offset_, kMaxRun));
+          static_cast<std::size_t>(std::min<std::uint64_t>(size_ - offset_, kMaxRunBytes));
       const auto bytes = read_at(fd_.get(), offset_, count, fmt::format("read {}", path_));
       if (!bytes) return unreadable(bytes.error());
       if (bytes->size() != count)
@@ -91,32 +91,31 @@ StepResult<void> verify_blocks(const Task& task, const BlockStreamReader& stream
   if (source.hash() == stream.hash()) return {};
   return failed(
       code::kVerification, cause::kMoverFailed,
-      fmt::format(
-          "the data read back from volume {} differs from the data written: check the disks "
-          "below it",
-          task.volume.name));
+      fmt::format("the data read back from volume {} differs from the data written: check the "
+                  "underlying disks",
+                  task.volume.name));
 }
 
 }  // namespace
 
-StepResult<Snapshot> store_blocks(const Task& task, const SnapshotTags& tags) {
+StepResult<Snapshot> create_block_backup(const Task& task, const SnapshotTags& tags) {
   task.record().step("copying");
   task.transfer().mutable_progress()->set_total_bytes(task.volume.size_bytes);
   BlockSource source{task, task.volume.size_bytes};
   std::string snapshot_id;
-  const LineCutter lines{[&snapshot_id](std::string_view line) -> std::optional<TransferFailure> {
+  const LineSplitter lines{[&snapshot_id](std::string_view line) -> std::optional<TransferFailure> {
     const OutputMessage message = parse_output(line);
     if (const auto* end = std::get_if<BackupSummary>(&message)) snapshot_id = end->snapshot_id;
     return std::nullopt;
   }};
   const auto ended = task.restic.call({.name = "backup",
                                        .command = task.restic.commands().back_up_blocks(tags),
-                                       .silent = false,
+                                       .reads_are_progress = false,
                                        .on_output = lines,
                                        .input = [&source] { return source.next(); }});
   RETURN_IF_ERROR(ended);
   if (snapshot_id.empty())
-    return failed(code::kBackup, cause::kMoverFailed, "restic ended without making a snapshot");
+    return failed(code::kBackup, cause::kMoverFailed, "restic exited without creating a snapshot");
   return Snapshot{.id = snapshot_id, .time = {}, .tags = to_tags(tags)};
 }
 
@@ -147,7 +146,7 @@ StepResult<void> restore_blocks(const Task& task, const std::string& snapshot_id
   };
   const auto ended = task.restic.call({.name = "dump",
                                        .command = task.restic.commands().dump_blocks(snapshot_id),
-                                       .silent = false,
+                                       .reads_are_progress = false,
                                        .on_output = on_output});
   RETURN_IF_ERROR(ended);
   if (auto whole = stream.finish(); !whole) return std::unexpected(failure(whole.error()));

@@ -1,5 +1,5 @@
-// Provides the credentials to restic as anonymous files (memfd) below /proc/self/fd [P-XFER-5].
-// Each open of such a path starts reading at offset 0.
+// Passes repository credentials to restic in anonymous files (memfd), and keeps them out of
+// messages [P-XFER-5, P-XFER-12].
 #pragma once
 
 #include <optional>
@@ -8,39 +8,53 @@
 #include <vector>
 
 #include "internal/transfer.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 
 namespace lvmd::transfers::mover {
 
-// Percent-encodes text for the user or password of a URL: everything but letters, digits, '-', '.',
-// '_' and '~' becomes %XX.
+// Removes secrets from log and error messages. Immutable, and therefore thread-safe.
+class Redactor {
+ public:
+  // Redacts each value of the credentials, also in its percent-encoded form.
+  explicit Redactor(const v1::Credentials& credentials);
+
+  // Replaces each secret with *** and truncates the text to 1,000 bytes. The result is one line of
+  // valid UTF-8: control characters become spaces, and invalid bytes become '?'.
+  [[nodiscard]] std::string operator()(std::string_view text) const;
+
+ private:
+  void add(std::string_view secret);
+
+  // Sorted by descending length, because one secret may be part of another.
+  std::vector<std::string> secrets_;
+};
+
+// Percent-encodes every byte except letters, digits, '-', '.', '_' and '~', for use in a URL.
 [[nodiscard]] std::string percent_encoded(std::string_view text);
 
-// Returns the location, with user and password inserted when it is a REST server and the
-// credentials contain a user.
+// Returns `location`. For a restic REST server, inserts the user and password, if any, in the URL.
 [[nodiscard]] std::string repository_url(std::string_view location,
                                          const v1::Credentials& credentials);
 
-// Returns the content of an AWS credentials file with a default profile. Empty when the credentials
-// contain no keys.
+// Returns an AWS credentials file with a default profile, or "" if there is no access key.
 [[nodiscard]] std::string aws_credentials_file(const v1::Credentials& credentials);
 
-// Files that exist as long as this object. restic can read them when it inherits descriptors().
+// Owns the anonymous files. restic inherits descriptors() and opens them through /proc/self/fd, so
+// each open starts at offset 0.
 class SecretFiles {
  public:
-  // `location` is where restic finds the repository: for a local one, its path in the sandbox.
-  // InvalidArgument when the repository or its password is empty.
+  // `location` is the repository as restic sees it: for a local one, its path in the sandbox.
+  // Returns InvalidArgument if the location or the password is empty.
   [[nodiscard]] static Result<SecretFiles> make(std::string_view location,
                                                 const v1::Repository& repository,
                                                 const v1::Credentials& credentials);
 
-  // Paths such as "/proc/self/fd/7". Empty optionals where the file is not needed.
+  // These return paths such as "/proc/self/fd/7", or nullopt if the file is not needed.
   [[nodiscard]] std::string repository_file() const { return path(*repository_); }
   [[nodiscard]] std::string password_file() const { return path(*password_); }
   [[nodiscard]] std::optional<std::string> aws_file() const;
   [[nodiscard]] std::optional<std::string> certificate_file() const;
-  // The descriptors that a program must inherit to read the files.
   [[nodiscard]] std::vector<int> descriptors() const;
 
  private:

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "lvmd/base/parse_number.hpp"
+#include "lib/base/parse_number.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
@@ -52,7 +52,7 @@ std::optional<std::int64_t> digits(std::string_view& text, std::size_t count) {
   return number;
 }
 
-bool take(std::string_view& text, char c) {
+bool consume(std::string_view& text, char c) {
   if (!text.starts_with(c)) return false;
   text.remove_prefix(1);
   return true;
@@ -60,7 +60,7 @@ bool take(std::string_view& text, char c) {
 
 // Nanoseconds of ".123"; 0 when there is no fraction.
 std::int64_t fraction(std::string_view& text) {
-  if (!take(text, '.')) return 0;
+  if (!consume(text, '.')) return 0;
   std::int64_t nanoseconds = 0;
   std::int64_t unit = 100'000'000;
   while (!text.empty() && text.front() >= '0' && text.front() <= '9') {
@@ -73,11 +73,11 @@ std::int64_t fraction(std::string_view& text) {
 
 // Returns the offset from UTC in seconds.
 std::optional<std::int64_t> zone(std::string_view& text) {
-  if (take(text, 'Z')) return 0;
+  if (consume(text, 'Z')) return 0;
   const std::int64_t sign = text.starts_with('-') ? -1 : 1;
-  if (!take(text, '-') && !take(text, '+')) return std::nullopt;
+  if (!consume(text, '-') && !consume(text, '+')) return std::nullopt;
   const auto hours = digits(text, 2);
-  if (!hours || !take(text, ':')) return std::nullopt;
+  if (!hours || !consume(text, ':')) return std::nullopt;
   const auto minutes = digits(text, 2);
   if (!minutes) return std::nullopt;
   return sign * (*hours * 3600 + *minutes * 60);
@@ -86,11 +86,11 @@ std::optional<std::int64_t> zone(std::string_view& text) {
 }  // namespace
 
 std::optional<FileTime> parse_time(std::string_view text) {
-  // "2024-01-31T12:34:56": the year, and five numbers of two digits after these marks.
-  constexpr std::string_view kMarks = "--T::";
+  // "2024-01-31T12:34:56": the year, then five two-digit numbers that follow these separators.
+  constexpr std::string_view kSeparators = "--T::";
   std::array<std::int64_t, 6> numbers{};
   for (std::size_t i = 0; i < numbers.size(); ++i) {
-    if (i > 0 && !take(text, kMarks[i - 1])) return std::nullopt;
+    if (i > 0 && !consume(text, kSeparators[i - 1])) return std::nullopt;
     const auto number = digits(text, i == 0 ? 4 : 2);
     if (!number) return std::nullopt;
     numbers[i] = *number;
@@ -132,7 +132,7 @@ std::optional<FileNode> parse_node(std::string_view line) {
 
 std::optional<std::string> difference(const FileNode& node, const struct stat& found) {
   if ((found.st_mode & S_IFMT) != node.type)
-    return fmt::format("type {:o} instead of {:o}", found.st_mode & S_IFMT, node.type);
+    return fmt::format("file type {:o} instead of {:o}", found.st_mode & S_IFMT, node.type);
   const mode_t mode = found.st_mode & 07777U;
   if (node.type != S_IFLNK && mode != node.mode)
     return fmt::format("mode {:04o} instead of {:04o}", mode, node.mode);
@@ -142,11 +142,11 @@ std::optional<std::string> difference(const FileNode& node, const struct stat& f
   if (node.size && static_cast<std::uint64_t>(found.st_size) != *node.size)
     return fmt::format("size {} instead of {}", found.st_size, *node.size);
   if (found.st_mtim.tv_sec != node.mtime_seconds || found.st_mtim.tv_nsec != node.mtime_nanoseconds)
-    return fmt::format("time {}.{:09} instead of {}.{:09}", found.st_mtim.tv_sec,
+    return fmt::format("modification time {}.{:09} instead of {}.{:09}", found.st_mtim.tv_sec,
                        found.st_mtim.tv_nsec, node.mtime_seconds, node.mtime_nanoseconds);
   return std::nullopt;
 }
 
-bool has_replaced_bytes(std::string_view path) { return path.contains("\xEF\xBF\xBD"); }
+bool had_invalid_utf8(std::string_view path) { return path.contains("\xEF\xBF\xBD"); }
 
 }  // namespace lvmd::transfers::mover

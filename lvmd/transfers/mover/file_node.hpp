@@ -1,4 +1,4 @@
-// A file as `restic ls` reports it, and its comparison with the file on a volume.
+// Parses the file metadata that `restic ls` reports, and compares it with a restored file.
 #pragma once
 
 #include <sys/stat.h>
@@ -26,10 +26,10 @@ struct FileNode {
   friend bool operator==(const FileNode&, const FileNode&) = default;
 };
 
-// Parses a line of `ls --json`. Empty for a line that does not describe a file.
+// Parses a line of `restic ls --json`. Returns nullopt if the line does not describe a file.
 [[nodiscard]] std::optional<FileNode> parse_node(std::string_view line);
 
-// A time in the format that Go writes: RFC 3339 with a fraction of up to 9 digits.
+// A Unix time. parse_time() reads RFC 3339 with up to 9 fractional digits, as Go writes it.
 struct FileTime {
   std::int64_t seconds = 0;
   std::int64_t nanoseconds = 0;
@@ -38,12 +38,11 @@ struct FileTime {
 };
 [[nodiscard]] std::optional<FileTime> parse_time(std::string_view text);
 
-// Describes the first difference: "mode 0644 instead of 0600". Empty when there is none. Ignores
-// the modes of symbolic links.
+// Describes the first difference, such as "mode 0644 instead of 0600", or returns nullopt if there
+// is none. Ignores the modes of symbolic links.
 [[nodiscard]] std::optional<std::string> difference(const FileNode& node, const struct stat& found);
 
-// Whether the name contained bytes that are not UTF-8. `ls` replaces them, so the file cannot be
-// looked up.
-[[nodiscard]] bool has_replaced_bytes(std::string_view path);
+// Returns true if restic replaced invalid UTF-8 in the path, so the file cannot be looked up.
+[[nodiscard]] bool had_invalid_utf8(std::string_view path);
 
 }  // namespace lvmd::transfers::mover

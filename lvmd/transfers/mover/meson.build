@@ -1,39 +1,30 @@
-mover_deps = [transfer_records_dep, probe_dep, mount_table_dep, json_dep]
+mover_deps = [
+  content_dep,
+  ipc_dep,
+  mount_table_dep,
+  transfer_records_dep,
+  json_dep,
+]
 mover = static_library(
   'mover',
   'backup.cpp',
   'block_device.cpp',
   'block_stream.cpp',
   'blocks.cpp',
-  'capabilities.cpp',
-  'check.cpp',
   'credentials.cpp',
-  'deletion.cpp',
   'file_node.cpp',
-  'job_input.cpp',
-  'local_repository.cpp',
   'mover.cpp',
   'program.cpp',
   'record_writer.cpp',
-  'redact.cpp',
+  'repository.cpp',
   'restic.cpp',
   'restic_command.cpp',
   'restic_errors.cpp',
   'restic_output.cpp',
   'restore.cpp',
-  'restore_uuid.cpp',
   'sandbox.cpp',
-  'supervision.cpp',
-  'temporary_files.cpp',
   'volume.cpp',
-  'volume_mount.cpp',
   dependencies: mover_deps,
   kwargs: module_options,
 )
 mover_dep = declare_dependency(link_with: mover, dependencies: mover_deps)
-executable(
-  'lvmd-mover',
-  'main.cpp',
-  dependencies: mover_dep,
-  kwargs: program_options,
-)

@@ -1,20 +1,66 @@
 #include "lvmd/transfers/mover/mover.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <string>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
+#include "lvmd/ipc/version.hpp"
 #include "lvmd/transfers/mover/restic.hpp"
+#include "lvmd/transfers/mover/restic_command.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
 #include "lvmd/transfers/mover/task.hpp"
-#include "lvmd/transfers/mover/temporary_files.hpp"
 #include "lvmd/transfers/record/job.hpp"
 #include "lvmd/transfers/record/location.hpp"
 #include "lvmd/transfers/record/record_name.hpp"
 
 namespace lvmd::transfers::mover {
+namespace {
+
+constexpr int kSeals = F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW;
+// Certificates are the largest part of a job.
+constexpr off_t kMaxJob = off_t{4} << 20;
+
+Status read_all(int fd, std::string& bytes) {
+  for (std::size_t done = 0; done < bytes.size();) {
+    const ssize_t count =
+        ::pread(fd, bytes.data() + done, bytes.size() - done, static_cast<off_t>(done));
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0) return fail_errno(errno, "read the job");
+    if (count == 0) return fail(Code::kFailedPrecondition, "the job file is truncated");
+    done += static_cast<std::size_t>(count);
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<internal::MoverJob> read_job(int fd) {
+  const int seals = ::fcntl(fd, F_GET_SEALS);
+  if (seals < 0 || (seals & kSeals) != kSeals)
+    return fail(Code::kFailedPrecondition, "standard input is not a sealed memfd with a job");
+  struct stat status{};
+  if (::fstat(fd, &status) != 0) return fail_errno(errno, "stat the job file");
+  if (status.st_size > kMaxJob) return fail(Code::kFailedPrecondition, "the job file is too large");
+  std::string bytes(static_cast<std::size_t>(status.st_size), '\0');
+  const auto read = read_all(fd, bytes);
+  internal::MoverJob job;
+  const bool parsed = read && job.ParseFromString(bytes);
+  ::explicit_bzero(bytes.data(), bytes.size());
+  RETURN_IF_ERROR(read);
+  if (!parsed) return fail(Code::kFailedPrecondition, "cannot parse the job file");
+  RETURN_IF_ERROR(ipc::check_version(job.settings().version()));
+  RETURN_IF_ERROR(transfers::check_job(job));
+  RETURN_IF_ERROR(transfers::check_settings(job.settings()));
+  return job;
+}
+
 namespace {
 
 std::unexpected<TransferFailure> mover_failed(const Supervision& supervision, const Error& error) {
@@ -47,7 +93,7 @@ StepResult<Source> inspect_volume(const internal::MoverJob& job) {
   const bool writes = job.mark() == internal::RESTORE_MARK_BEGUN;
   // What a pod may have written to the device is neither probed nor mounted [P-XFER-26].
   if (!writes && device.mode() == internal::VolumeDevice::BLOCK) {
-    source.contents.not_blank = "it has been used as a raw block device";
+    source.contents.not_blank_reason = "it has been used as a raw block device";
     return source;
   }
   const bool is_unknown = device.mode() == internal::VolumeDevice::UNKNOWN;
@@ -57,27 +103,27 @@ StepResult<Source> inspect_volume(const internal::MoverJob& job) {
   source.contents = *std::move(contents);
   if (writes) return source;
   if (is_unknown) source.contents.fs_type.reset();
-  if (!source.contents.not_blank && !device.recorded_fs_type().empty())
-    source.contents.not_blank = fmt::format("it had a file system ({})", device.recorded_fs_type());
+  if (!source.contents.not_blank_reason && !device.recorded_fs_type().empty())
+    source.contents.not_blank_reason =
+        fmt::format("it had a file system ({})", device.recorded_fs_type());
   return source;
 }
 
-// Enters the sandbox. Returns false when the local repository does not exist and the operation does
-// not create it.
+// Enters the sandbox. Returns false if a local repository does not exist and is not created.
 StepResult<bool> enter(const internal::MoverJob& job, const Source& source,
                        const Supervision& supervision) {
   const std::string& location = job.repository().location();
   const bool local = transfers::is_local(location);
-  if (auto left = leave_host(/*network=*/!local); !left)
+  if (auto left = unshare_namespaces(/*network=*/!local); !left)
     return mover_failed(supervision, left.error());
   SandboxPlan plan{.restic_path = job.settings().restic_path(),
                    .cache_directory = job.settings().cache_directory(),
-                   .temporary_memory = temporary_memory(job),
+                   .tmpfs_size_bytes = tmpfs_size_bytes(job),
                    .device_path = source.volume.path};
   if (local) {
     auto directory = open_local_repository(
         location, {job.settings().local_roots().begin(), job.settings().local_roots().end()},
-        /*make=*/job.operation() == v1::OPERATION_BACKUP);
+        /*create=*/job.operation() == v1::OPERATION_BACKUP);
     if (!directory && directory.error().code == Code::kNotFound) return false;
     if (!directory)
       return failed(supervision.code(),
@@ -92,7 +138,7 @@ StepResult<bool> enter(const internal::MoverJob& job, const Source& source,
 }
 
 StepResult<void> do_operation(const internal::MoverJob& job, Supervision& supervision) {
-  // The volume's mark shows that the restore is complete [P-XFER-22]. The volume may be in use, and
+  // The volume's tag shows that the restore is complete [P-XFER-22]. The volume may be in use, and
   // its backup may no longer exist.
   if (job.operation() == v1::OPERATION_RESTORE && job.mark() == internal::RESTORE_MARK_COMPLETED)
     return {};
@@ -119,12 +165,12 @@ StepResult<void> do_operation(const internal::MoverJob& job, Supervision& superv
   if (job.operation() == v1::OPERATION_BACKUP) return back_up(task);
   if (job.operation() == v1::OPERATION_RESTORE) return restore(task);
   if (job.operation() == v1::OPERATION_DELETE) return delete_backup(task);
-  return check_store(task);
+  return check_repository_access(task);
 }
 
 }  // namespace
 
-Status do_transfer(const internal::MoverJob& job) {
+Status run_transfer(const internal::MoverJob& job) {
   ASSIGN_OR_RETURN(auto record, RecordWriter::begin(job));
   ASSIGN_OR_RETURN(auto supervision, Supervision::begin(job, record));
   const std::string name = transfers::record_name({.operation = job.operation(), .id = job.id()});

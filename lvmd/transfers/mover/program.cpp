@@ -1,23 +1,104 @@
 #include "lvmd/transfers/mover/program.hpp"
 
 #include <fmt/format.h>
+#include <linux/capability.h>
 #include <poll.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
 #include <cerrno>
-#include <chrono>
 #include <csignal>
 #include <cstddef>
-#include <cstdint>
 #include <fstream>
 #include <list>
 #include <utility>
 
-#include "lvmd/base/process.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/process.hpp"
+#include "lib/base/this_process.hpp"
 
 namespace lvmd::transfers::mover {
+
+Supervision::Supervision(UniqueFd signals, RecordWriter& record, const internal::MoverJob& job)
+    : signals_(std::move(signals)),
+      record_(&record),
+      code_(code::kBackup),
+      deadline_seconds_(job.deadline_seconds()),
+      stall_timeout_(job.settings().stall_seconds()) {
+  if (deadline_seconds_ != 0) deadline_ = Clock::now() + std::chrono::seconds{deadline_seconds_};
+  if (job.operation() == v1::OPERATION_RESTORE) code_ = code::kRestore;
+  if (job.operation() == v1::OPERATION_DELETE) code_ = code::kDelete;
+  if (job.operation() == v1::OPERATION_CHECK) code_ = code::kCheck;
+}
+
+Result<Supervision> Supervision::begin(const internal::MoverJob& job, RecordWriter& record) {
+  ASSIGN_OR_RETURN(auto signals, watch_signals({SIGTERM, SIGINT}));
+  // Otherwise, writing to a process that has exited would kill the mover.
+  static_cast<void>(::signal(SIGPIPE, SIG_IGN));
+  return Supervision{std::move(signals), record, job};
+}
+
+std::optional<TransferFailure> Supervision::check() {
+  signalfd_siginfo info{};
+  while (::read(signals_.get(), &info, sizeof info) == sizeof info) cancelled_ = true;
+  record_->tick();
+  if (cancelled_) return TransferFailure{.cancelled = true, .error = {}};
+  const auto now = Clock::now();
+  if (deadline_ && now >= *deadline_)
+    return TransferFailure{
+        .error = transfer_error(
+            code_, cause::kDeadlineExceeded,
+            fmt::format("the transfer exceeded deadline_seconds ({}): set a longer deadline",
+                        deadline_seconds_))};
+  if (now - record_->last_progress() >= stall_timeout_)
+    return TransferFailure{
+        .error = transfer_error(
+            code_, cause::kStalled,
+            fmt::format("no progress for {} s: check whether the repository and the volume "
+                        "respond",
+                        stall_timeout_.count()),
+            /*transient=*/true)};
+  return std::nullopt;
+}
+
+namespace {
+
+constexpr Capabilities bit(unsigned capability) { return Capabilities{1} << capability; }
+
+}  // namespace
+
+Capabilities capabilities_for(v1::Operation operation) {
+  if (operation == v1::OPERATION_BACKUP) return bit(CAP_DAC_READ_SEARCH);
+  if (operation == v1::OPERATION_RESTORE)
+    return bit(CAP_CHOWN) | bit(CAP_DAC_OVERRIDE) | bit(CAP_DAC_READ_SEARCH) | bit(CAP_FOWNER) |
+           bit(CAP_FSETID) | bit(CAP_SETFCAP) | bit(CAP_MKNOD);
+  return 0;
+}
+
+Status drop_capabilities_except(Capabilities keep) {
+  if (::prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0) != 0)
+    return fail_errno(errno, "clear the ambient capabilities");
+  // At exec, root gets the capabilities in the bounding set.
+  for (unsigned capability = 0; capability <= CAP_LAST_CAP; ++capability) {
+    if ((keep >> capability & 1U) != 0) continue;
+    // EINVAL: this kernel does not have the capability.
+    if (::prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) != 0 && errno != EINVAL)
+      return fail_errno(errno, fmt::format("drop capability {}", capability));
+  }
+  __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
+  std::array<__user_cap_data_struct, 2> data{};
+  if (::syscall(SYS_capget, &header, data.data()) != 0) return fail_errno(errno, "capget");
+  for (unsigned word = 0; word < data.size(); ++word) {
+    const auto kept = static_cast<std::uint32_t>(keep >> (32 * word)) & data[word].permitted;
+    data[word] = {.effective = kept, .permitted = kept, .inheritable = 0};
+  }
+  if (::syscall(SYS_capset, &header, data.data()) != 0) return fail_errno(errno, "capset");
+  if (::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) return fail_errno(errno, "no_new_privs");
+  return {};
+}
+
 namespace {
 
 using Clock = Supervision::Clock;
@@ -25,7 +106,7 @@ using Clock = Supervision::Clock;
 constexpr int kPollMilliseconds = 500;
 // Leaves 2 of the 10 s of [P-XFER-15] for the rest of the work.
 constexpr std::chrono::seconds kTerminationGrace{8};
-// A longer line of standard error is passed in pieces.
+// A longer line of standard error is split.
 constexpr std::size_t kMaxLine = std::size_t{64} << 10U;
 
 // The number of bytes that a process has read, from any file; 0 when it is unknown.
@@ -36,7 +117,7 @@ std::uint64_t bytes_read(pid_t pid) {
   return file >> field >> bytes && field == "rchar:" ? bytes : 0;
 }
 
-// One program, from its start until it has ended and its output has been read.
+// A child process, from its start until it has exited and its output has been read.
 class Running {
  public:
   using Stop = std::optional<TransferFailure>;
@@ -50,16 +131,15 @@ class Running {
     if (running_) process_.kill(signal);
   }
 
-  // True if a silent program has read something since the last call.
-  bool has_moved() {
-    if (!program_.silent || !running_) return false;
+  // True if a program with reads_are_progress has read something since the last call.
+  bool has_progressed() {
+    if (!program_.reads_are_progress || !running_) return false;
     const std::uint64_t read = bytes_read(process_.pid());
     return std::exchange(bytes_read_, read) != read;
   }
 
-  // poll() ignores negative descriptors. A program that is being stopped gets no more input, but
-  // its standard input stays open: restic would treat its end as the end of the data and store a
-  // snapshot.
+  // poll() ignores negative descriptors. A stopping process gets no more input, but its stdin stays
+  // open: restic would treat EOF as the end of the data and store a snapshot.
   [[nodiscard]] Polled polled(bool stopping) const {
     return {{{process_.output.get(), POLLIN, 0},
              {process_.errors.get(), POLLIN, 0},
@@ -67,7 +147,7 @@ class Running {
              {stopping ? -1 : process_.input.get(), POLLOUT, 0}}};
   }
 
-  // Handles what poll() has reported. A program that is being stopped is only waited for.
+  // Handles the events from poll(). Discards the output of a stopping process.
   [[nodiscard]] Stop handle(std::span<const pollfd> polled, bool stopping) {
     Stop stop;
     if (polled[0].revents != 0) stop = take_output(stopping);
@@ -75,7 +155,6 @@ class Running {
     if (polled[3].revents != 0 && !stop) stop = write_input();
     if (polled[2].revents != 0) {
       running_ = false;
-      // The program no longer reads its input.
       process_.input.reset();
     }
     return stop;
@@ -160,23 +239,23 @@ class Run {
   void start(const Program& program) {
     if (failure_) return;
     const Capabilities capabilities = program.capabilities;
-    auto process =
-        Process::start({.arguments = program.command.arguments,
-                        .environment = program.command.environment,
-                        .input = program.input ? ProcessSpec::kPipe : ProcessSpec::kNull,
-                        .output = ProcessSpec::kPipe,
-                        .errors = ProcessSpec::kPipe,
-                        .inherited = program.inherited,
-                        .group = ProcessSpec::Group::kOwn,
-                        .killed_with_caller = true,
-                        .before_exec = [capabilities] { return keep_only(capabilities); }});
+    auto process = Process::start(
+        {.arguments = program.command.arguments,
+         .environment = program.command.environment,
+         .input = program.input ? ProcessSpec::kPipe : ProcessSpec::kNull,
+         .output = ProcessSpec::kPipe,
+         .errors = ProcessSpec::kPipe,
+         .inherited = program.inherited,
+         .group = ProcessSpec::Group::kOwn,
+         .killed_with_caller = true,
+         .before_exec = [capabilities] { return drop_capabilities_except(capabilities); }});
     if (process)
       programs_.emplace_back(program, std::move(*process));
     else
       stop(failed(supervision_.code(), cause::kMoverFailed, process.error().message).error());
   }
 
-  StepResult<void> to_the_end() {
+  StepResult<void> wait_for_all() {
     while (!programs_.empty()) {
       if (!failure_) check();
       if (failure_ && Clock::now() >= kill_at_) signal_all(SIGKILL);
@@ -185,9 +264,9 @@ class Run {
         signal_all(SIGKILL);
         break;
       }
-      end_those([](const Running& program) { return program.is_done(); });
+      reap_if([](const Running& program) { return program.is_done(); });
     }
-    end_those([](const Running&) { return true; });
+    reap_if([](const Running&) { return true; });
     if (failure_) return std::unexpected(*std::move(failure_));
     return {};
   }
@@ -209,7 +288,7 @@ class Run {
     return true;
   }
 
-  void end_those(const std::function<bool(const Running&)>& which) {
+  void reap_if(const std::function<bool(const Running&)>& which) {
     for (auto program = programs_.begin(); program != programs_.end();) {
       if (!which(*program)) {
         ++program;
@@ -222,13 +301,13 @@ class Run {
 
   void check() {
     for (Running& program : programs_)
-      if (program.has_moved()) supervision_.record().moved();
+      if (program.has_progressed()) supervision_.record().reset_stall_timer();
     stop(supervision_.check());
   }
 
-  void stop(std::optional<TransferFailure> why) {
-    if (!why || failure_) return;
-    failure_ = std::move(why);
+  void stop(std::optional<TransferFailure> failure) {
+    if (!failure || failure_) return;
+    failure_ = std::move(failure);
     kill_at_ = Clock::now() + kTerminationGrace;
     signal_all(SIGINT);
   }
@@ -238,7 +317,7 @@ class Run {
   }
 
   Supervision& supervision_;
-  // Not moved while they run.
+  // A list, so that the elements never move.
   std::list<Running> programs_;
   std::optional<TransferFailure> failure_;
   Clock::time_point kill_at_{};
@@ -247,10 +326,10 @@ class Run {
 }  // namespace
 
 StepResult<void> run(std::span<const Program> programs, Supervision& supervision) {
-  supervision.record().moved();
+  supervision.record().reset_stall_timer();
   Run run{supervision};
   for (const Program& program : programs) run.start(program);
-  return run.to_the_end();
+  return run.wait_for_all();
 }
 
 }  // namespace lvmd::transfers::mover

@@ -8,21 +8,21 @@
 #include <thread>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
 
 constexpr std::chrono::seconds kWriteInterval{1};
-// A process that settles or removes an old record of this name holds the lock for a moment.
+// A process that updates or removes an old record with this name briefly holds the lock.
 constexpr int kLockAttempts = 10;
 constexpr std::chrono::milliseconds kLockInterval{50};
 
 Result<transfers::RecordLock> take_lock(const internal::MoverJob& job) {
   for (int attempt = 1;; ++attempt) {
-    auto lock = transfers::RecordLock::take(job.settings().record_directory(),
-                                            {.operation = job.operation(), .id = job.id()});
+    auto lock = transfers::RecordLock::try_lock(job.settings().record_directory(),
+                                                {.operation = job.operation(), .id = job.id()});
     if (lock || lock.error().code != Code::kFailedPrecondition || attempt == kLockAttempts)
       return lock;
     std::this_thread::sleep_for(kLockInterval);
@@ -62,19 +62,19 @@ Status RecordWriter::write() {
 
 void RecordWriter::step(std::string_view name) {
   transfer().set_step(std::string{name});
-  moved();
+  reset_stall_timer();
   if (auto written = write(); !written) log::warning(written.error().message);
 }
 
 void RecordWriter::reset_progress() {
   transfer().clear_progress();
-  moved();
+  reset_stall_timer();
 }
 
 void RecordWriter::tick() {
   if (std::string counters = transfer().progress().SerializeAsString(); counters != counters_) {
     counters_ = std::move(counters);
-    moved();
+    reset_stall_timer();
   }
   if (Clock::now() - last_write_ < kWriteInterval || record_.SerializeAsString() == written_)
     return;

@@ -1,4 +1,4 @@
-// Writes the record of the running transfer.
+// Writes the record, the file in which a mover process reports a transfer's progress and result.
 #pragma once
 
 #include <chrono>
@@ -6,39 +6,38 @@
 #include <string_view>
 
 #include "internal/transfer.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/transfers/mover/step_result.hpp"
-#include "lvmd/transfers/record/record_lock.hpp"
+#include "lvmd/transfers/record/record_files.hpp"
 
 namespace lvmd::transfers::mover {
 
-// Keeps the record in memory and writes it to its file: at most once a second while the transfer
-// runs [P-XFER-14], and at once for a change of the step and for the end. Holds the transfer's
-// lock. One per process; not thread-safe.
+// Writes progress at most once a second [P-XFER-14], and a new step or the result immediately.
+// Holds the transfer's lock. There is one per process. Not thread-safe.
 class RecordWriter {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // Takes the transfer's lock and writes a RUNNING record. Keeps the directory open, because the
-  // sandbox contains no path to it. FailedPrecondition when another mover holds the lock.
+  // Takes the transfer's lock and writes a RUNNING record. Keeps the directory open, because it
+  // is not mounted in the mover's sandbox. Returns FailedPrecondition if another mover holds the
+  // lock.
   [[nodiscard]] static Result<RecordWriter> begin(const internal::MoverJob& job);
 
-  // The caller may change it at any time; tick() writes it.
+  // The caller may modify the transfer at any time; tick() writes the changes.
   [[nodiscard]] v1::Transfer& transfer() { return *record_.mutable_transfer(); }
 
   // Sets the step ("opening", "copying", "verifying") and writes the record. Counts as progress.
   void step(std::string_view name);
-  // Resets the counters.
   void reset_progress();
-  // Writes a changed record if the last write is old enough. Logs a failed write, because a later
-  // one may succeed.
+  // Writes the record if it has changed and a second has passed. Only logs a failed write.
   void tick();
-  // When the counters changed or moved() was called last.
-  [[nodiscard]] Clock::time_point last_movement() const { return last_movement_; }
-  void moved() { last_movement_ = Clock::now(); }
+  // Returns the time at which the progress counters last changed or reset_stall_timer() was last
+  // called.
+  [[nodiscard]] Clock::time_point last_progress() const { return last_progress_; }
+  void reset_stall_timer() { last_progress_ = Clock::now(); }
 
-  // Write the final record.
+  // These write the final record: SUCCEEDED, or FAILED or CANCELLED according to `failure`.
   [[nodiscard]] Status succeed();
   [[nodiscard]] Status end(const TransferFailure& failure);
 
@@ -53,7 +52,7 @@ class RecordWriter {
   std::string written_;
   std::string counters_;
   Clock::time_point last_write_{};
-  Clock::time_point last_movement_ = Clock::now();
+  Clock::time_point last_progress_ = Clock::now();
 };
 
 }  // namespace lvmd::transfers::mover

@@ -10,15 +10,15 @@
 #include <csignal>
 #include <list>
 
-#include "lvmd/base/files.hpp"
-#include "lvmd/base/this_process.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/this_process.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
 
 // The maximum output that is kept in memory.
-constexpr std::size_t kMaxAnswer = std::size_t{64} << 20U;
-// The maximum error output that is kept: its end is the most specific.
+constexpr std::size_t kMaxOutputBytes = std::size_t{64} << 20U;
+// The maximum error output that is kept. The last lines are kept, being the most specific.
 constexpr std::size_t kMaxErrors = std::size_t{8} << 10U;
 
 bool is_alive(std::int64_t pid) {
@@ -43,13 +43,13 @@ v1::TransferError explain_line(ResticFailure restic_failure, const std::string& 
 
 }  // namespace
 
-std::optional<TransferFailure> LineCutter::operator()(std::string_view bytes) {
+std::optional<TransferFailure> LineSplitter::operator()(std::string_view bytes) {
   rest_ += bytes;
   std::size_t begin = 0;
   std::optional<TransferFailure> failure;
   for (std::size_t end = 0; !failure && (end = rest_.find('\n', begin)) != std::string::npos;
        begin = end + 1)
-    failure = take_(std::string_view{rest_}.substr(begin, end - begin));
+    failure = on_line_(std::string_view{rest_}.substr(begin, end - begin));
   rest_.erase(0, begin);
   return failure;
 }
@@ -61,7 +61,7 @@ Restic::Restic(const internal::MoverJob& job, const SecretFiles& files, Supervis
       redact_(job.credentials()),
       supervision_(supervision) {}
 
-ResticFailure Restic::failure_of(std::string_view command) const {
+ResticFailure Restic::make_failure(std::string_view command) const {
   return {.step = supervision_.code(),
           .exit_code = 1,
           .repository = redact_(job_.repository().location()),
@@ -72,7 +72,7 @@ ResticFailure Restic::failure_of(std::string_view command) const {
 class Restic::Prepared {
  public:
   Prepared(Restic& restic, ResticCall call)
-      : restic_(restic), call_(std::move(call)), failure_(restic.failure_of(call_.name)) {}
+      : restic_(restic), call_(std::move(call)), failure_(restic.make_failure(call_.name)) {}
   Prepared(const Prepared&) = delete;
   Prepared& operator=(const Prepared&) = delete;
   ~Prepared() = default;
@@ -86,7 +86,7 @@ class Restic::Prepared {
             .on_error_line = [this](std::string_view line) { return take_error(line); },
             .input = std::move(call_.input),
             .on_exit = [this](int code) { return take_exit(code); },
-            .silent = call_.silent};
+            .reads_are_progress = call_.reads_are_progress};
   }
 
   [[nodiscard]] int exit_code() const { return exit_code_; }
@@ -106,7 +106,8 @@ class Restic::Prepared {
 
   std::optional<TransferFailure> take_exit(int code) {
     exit_code_ = code;
-    if (std::ranges::find(call_.expected, code) != call_.expected.end()) return std::nullopt;
+    if (std::ranges::find(call_.expected_exit_codes, code) != call_.expected_exit_codes.end())
+      return std::nullopt;
     failure_.exit_code = code;
     return TransferFailure{.error = explain(failure_)};
   }
@@ -151,9 +152,9 @@ StepResult<std::optional<std::string>> Restic::output_of(ResticCall call) {
   const std::string_view name = call.name;
   call.on_output = [&](std::string_view bytes) -> std::optional<TransferFailure> {
     answer += bytes;
-    if (answer.size() <= kMaxAnswer) return std::nullopt;
+    if (answer.size() <= kMaxOutputBytes) return std::nullopt;
     return failed(supervision_.code(), cause::kMoverFailed,
-                  fmt::format("restic {} printed more than {} bytes", name, kMaxAnswer))
+                  fmt::format("restic {} printed more than {} bytes", name, kMaxOutputBytes))
         .error();
   };
   ASSIGN_OR_RETURN(const auto ended, this->call(std::move(call)));
@@ -169,35 +170,37 @@ StepResult<bool> Restic::open_without_region() {
 
 StepResult<bool> Restic::open(CommandLine list_locks) {
   supervision_.record().step("opening");
-  const ResticFailure restic_failure = failure_of("list locks");
+  const ResticFailure restic_failure = make_failure("list locks");
   const auto start = std::chrono::steady_clock::now();
   const auto on_error = [&](const ErrorLine& error) -> std::optional<TransferFailure> {
     auto explained = explain_line(restic_failure, error.text);
     const auto tried = std::chrono::steady_clock::now() - start;
-    if (!is_hopeless(explained, error.text, tried)) return std::nullopt;
+    if (!should_stop_retrying(explained, error.text, tried)) return std::nullopt;
     return TransferFailure{.error = std::move(explained)};
   };
   ASSIGN_OR_RETURN(const auto ids, output_of({.name = "list locks",
                                               .command = std::move(list_locks),
-                                              .expected = {0, kNoRepository},
+                                              .expected_exit_codes = {0, kNoRepository},
                                               .on_error = on_error}));
   locks_ = parse_ids(ids.value_or(""));
   return ids.has_value();
 }
 
-StepResult<void> Restic::make() { return run({.name = "init", .command = commands_.init()}); }
+StepResult<void> Restic::create_repository() {
+  return run({.name = "init", .command = commands_.init()});
+}
 
-StepResult<void> Restic::remove_dead_locks() {
+StepResult<void> Restic::remove_stale_locks() {
   if (locks_.empty()) return {};
   for (const std::string& id : locks_) {
-    ASSIGN_OR_RETURN(
-        const auto text,
-        output_of({.name = "cat lock", .command = commands_.read_lock(id), .expected = {0, 1}}));
+    ASSIGN_OR_RETURN(const auto text, output_of({.name = "cat lock",
+                                                 .command = commands_.read_lock(id),
+                                                 .expected_exit_codes = {0, 1}}));
     // The lock was removed in the meantime.
     if (!text) continue;
     const auto lock = parse_lock(*text);
     // `unlock` checks whether a lock's process is alive by sending SIGHUP. restic ignores it, but
-    // another program that got the same pid may not.
+    // another process that reuses the pid may not.
     if (lock && lock->hostname == host_name() && is_alive(lock->pid) && !is_restic(lock->pid))
       return {};
   }

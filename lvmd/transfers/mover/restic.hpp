@@ -1,4 +1,4 @@
-// Runs restic: the steps that all operations have in common, and single commands.
+// Runs restic commands for a transfer, including the steps that all operations share.
 #pragma once
 
 #include <functional>
@@ -8,33 +8,32 @@
 #include <utility>
 #include <vector>
 
+#include "lvmd/transfers/mover/credentials.hpp"
 #include "lvmd/transfers/mover/program.hpp"
-#include "lvmd/transfers/mover/redact.hpp"
 #include "lvmd/transfers/mover/restic_command.hpp"
 #include "lvmd/transfers/mover/restic_errors.hpp"
 #include "lvmd/transfers/mover/restic_output.hpp"
 #include "lvmd/transfers/mover/step_result.hpp"
-#include "lvmd/transfers/mover/supervision.hpp"
 
 namespace lvmd::transfers::mover {
 
-// One run of restic. Members that are not set have the defaults of Program.
+// One invocation of restic. See Program in program.hpp for the members that are not described here.
 struct ResticCall {
-  // The command for messages: "backup".
+  // The name of the command in messages, such as "backup".
   std::string_view name;
   CommandLine command;
-  bool silent = true;
-  // Run with the capabilities for the volume's files; otherwise with none.
+  bool reads_are_progress = true;  // Whether bytes that restic reads reset the stall timeout.
+  // If true, restic gets the capabilities to access the volume's files. Otherwise it gets none.
   bool with_capabilities = false;
   // Exit codes that the caller handles.
-  std::vector<int> expected{0};
+  std::vector<int> expected_exit_codes{0};
   std::function<std::optional<TransferFailure>(std::string_view)> on_output{};
-  // Returns a failure when a line of standard error ends the transfer.
+  // Receives each line of standard error. Returning a failure ends the transfer.
   std::function<std::optional<TransferFailure>(const ErrorLine&)> on_error{};
   std::function<StepResult<std::string>()> input{};
 };
 
-// One per transfer. Not thread-safe.
+// Runs restic on the repository of one transfer. Not thread-safe.
 class Restic {
  public:
   Restic(const internal::MoverJob& job, const SecretFiles& files, Supervision& supervision);
@@ -42,37 +41,35 @@ class Restic {
   [[nodiscard]] const ResticCommands& commands() const { return commands_; }
   [[nodiscard]] Supervision& supervision() { return supervision_; }
 
-  // Runs a command and returns its exit code, which is one of the expected ones. Any other exit
-  // code is a failure that explains it [P-XFER-12].
+  // Runs a command and returns its exit code. An unexpected code is a failure [P-XFER-12].
   [[nodiscard]] StepResult<int> call(ResticCall call);
-  // As call(), for a command with one expected code.
+  // Like call(), but discards the exit code.
   [[nodiscard]] StepResult<void> run(ResticCall call);
-  // Runs commands at the same time. The first failure stops all of them.
+  // Runs commands concurrently. The first failure stops all of them.
   [[nodiscard]] StepResult<void> run_together(std::vector<ResticCall> calls);
-  // Runs a command and returns its complete standard output. Empty when it ended with an expected
-  // code other than 0.
+  // Runs a command and returns its standard output, or nullopt for an expected nonzero exit code.
   [[nodiscard]] StepResult<std::optional<std::string>> output_of(ResticCall call);
 
-  // Returns whether the repository exists. Must be the first call. Fails at once when the store
-  // rejects the request or has no such bucket, and after a minute when the store cannot be reached.
+  // Returns whether the repository exists. Call it before any other command. Fails immediately if
+  // the storage backend rejects the request or the bucket does not exist, and after a minute if it
+  // is unreachable.
   [[nodiscard]] StepResult<bool> open();
-  // The same as open() without the option s3.region: restic then requests the bucket's region from
-  // the store.
+  // Like open(), but omits the option s3.region, so that restic asks S3 for the bucket's region.
   [[nodiscard]] StepResult<bool> open_without_region();
   // Creates the repository.
-  [[nodiscard]] StepResult<void> make();
-  // Removes stale locks from among those that open() found: locks of dead processes of this host,
-  // and all that are older than 30 minutes [P-XFER-13].
-  [[nodiscard]] StepResult<void> remove_dead_locks();
-  // Returns the snapshots of a backup, the newest first.
+  [[nodiscard]] StepResult<void> create_repository();
+  // If open() found locks, removes the stale ones: those of dead processes on this host, and any
+  // that are older than 30 minutes [P-XFER-13].
+  [[nodiscard]] StepResult<void> remove_stale_locks();
+  // Returns the restic snapshots of a backup, newest first.
   [[nodiscard]] StepResult<std::vector<Snapshot>> snapshots_of(std::string_view backup_id);
 
  private:
   class Prepared;
 
   [[nodiscard]] StepResult<bool> open(CommandLine list_locks);
-  // Returns the initial description of a run of `command`, without any output.
-  [[nodiscard]] ResticFailure failure_of(std::string_view command) const;
+  // Returns a ResticFailure for `command` that has no error output yet.
+  [[nodiscard]] ResticFailure make_failure(std::string_view command) const;
 
   const internal::MoverJob& job_;
   std::vector<int> descriptors_;
@@ -82,16 +79,15 @@ class Restic {
   std::vector<std::string> locks_;
 };
 
-// Splits a stream into lines and passes each to `take`. Keeps an incomplete last line for the next
-// call.
-class LineCutter {
+// Splits a stream into lines and passes each to `on_line`. Buffers an incomplete last line.
+class LineSplitter {
  public:
-  explicit LineCutter(std::function<std::optional<TransferFailure>(std::string_view)> take)
-      : take_(std::move(take)) {}
+  explicit LineSplitter(std::function<std::optional<TransferFailure>(std::string_view)> on_line)
+      : on_line_(std::move(on_line)) {}
   [[nodiscard]] std::optional<TransferFailure> operator()(std::string_view bytes);
 
  private:
-  std::function<std::optional<TransferFailure>(std::string_view)> take_;
+  std::function<std::optional<TransferFailure>(std::string_view)> on_line_;
   std::string rest_;
 };
 

@@ -2,18 +2,44 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 #include <utility>
 
-#include "lvmd/base/parse_number.hpp"
-#include "lvmd/transfers/mover/temporary_files.hpp"
+#include "lib/base/parse_number.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
 
-// The time to wait for locks of other processes. remove_dead_locks() has removed our own
-// [P-XFER-13].
+// restic uploads a pack file once it reaches 16 MiB, and its last chunk can have 8 MiB. See
+// internal/repository/packer_manager.go and the chunker in restic.
+constexpr std::uint64_t kMaxPackBytes = std::uint64_t{24} << 20U;
+// restic fills two pack files with file data and two with directories at a time.
+constexpr std::uint64_t kOpenPacks = 4;
+// The default for S3 and REST (2 for local repositories). Each uploads one pack file at a time.
+constexpr std::uint64_t kDefaultConnections = 5;
+constexpr std::uint64_t kMemoryLimitDivisor = 4;
+
+std::uint64_t connections(const v1::Repository& repository) {
+  std::uint64_t most = kDefaultConnections;
+  for (const auto& [name, value] : repository.options())
+    if (std::string_view{name}.ends_with(".connections"))
+      most = std::max(most, parse_number<std::uint64_t>(value).value_or(UINT32_MAX));
+  return std::min(most, std::uint64_t{UINT32_MAX});
+}
+
+}  // namespace
+
+std::uint64_t tmpfs_size_bytes(const internal::MoverJob& job) {
+  const std::uint64_t share = job.settings().memory_limit_bytes() / kMemoryLimitDivisor;
+  const std::uint64_t needed = (kOpenPacks + connections(job.repository())) * kMaxPackBytes;
+  return needed <= share ? share : 0;
+}
+
+namespace {
+
+// How long to wait for other processes' locks. Our stale ones are already removed [P-XFER-13].
 constexpr std::string_view kLockTimeout = "--retry-lock=5m";
 constexpr std::string_view kTag = "lvmd.v1";
 constexpr std::string_view kBackupTag = "lvmd.v1.backup=";
@@ -71,7 +97,7 @@ ResticCommands::ResticCommands(const internal::MoverJob& job, const SecretFiles&
           "LC_ALL=C",
           "TZ=UTC",
           "RESTIC_PROGRESS_FPS=1",
-          fmt::format("TMPDIR={}", temporary_memory(job) > 0 ? kTemporaryPath : kCachePath)},
+          fmt::format("TMPDIR={}", tmpfs_size_bytes(job) > 0 ? kTemporaryPath : kCachePath)},
       excludes_xattrs_(job.settings().restic_excludes_xattrs()) {
   if (const auto file = files.certificate_file()) common_.push_back("--cacert=" + *file);
   // check_option() has checked names and values (lvmd/transfers/record/location.hpp).
@@ -131,8 +157,7 @@ CommandLine ResticCommands::back_up_blocks(const SnapshotTags& tags) const {
 }
 
 CommandLine ResticCommands::restore_files(std::string_view snapshot_id) const {
-  // Not "<snapshot>:/volume": this form would not restore owner, mode and times of the root
-  // directory.
+  // The form "<snapshot>:/volume" would not restore the root directory's owner, mode and times.
   std::vector<std::string> arguments{std::string{kLockTimeout},
                                      "restore",
                                      std::string{snapshot_id},

@@ -1,5 +1,4 @@
-// Builds restic's command lines. Neither the arguments nor the environment contain a secret
-// [P-XFER-5].
+// Builds restic command lines. Arguments and environment never contain a secret [P-XFER-5].
 #pragma once
 
 #include <cstdint>
@@ -12,17 +11,22 @@
 
 namespace lvmd::transfers::mover {
 
+// Returns the size in bytes of the tmpfs for restic's temporary files [P-XFER-19]: a quarter of the
+// mover's memory limit. Returns 0 if restic may need more than that or if there is no limit; restic
+// then uses its cache directory on disk. This is a pure function.
+[[nodiscard]] std::uint64_t tmpfs_size_bytes(const internal::MoverJob& job);
+
 struct CommandLine {
   std::vector<std::string> arguments;
   // The complete environment, as "NAME=value".
   std::vector<std::string> environment;
 };
 
-// The properties of a volume that a snapshot in the repository carries as tags [P-XFER-8].
+// The properties of a volume that lvmd stores as tags of the restic snapshot [P-XFER-8].
 struct SnapshotTags {
   std::string backup_id;
   v1::Mode mode = v1::MODE_FILES;
-  // In mode BLOCKS, empty if it is not known.
+  // May be empty in mode BLOCKS, if the type is unknown.
   std::string fs_type;
   std::uint64_t size_bytes = 0;
   bool block_volume = false;
@@ -30,11 +34,10 @@ struct SnapshotTags {
   friend bool operator==(const SnapshotTags&, const SnapshotTags&) = default;
 };
 
-// "lvmd.v1.backup=<id>".
+// Returns "lvmd.v1.backup=<id>".
 [[nodiscard]] std::string backup_tag(std::string_view backup_id);
-// Converts the properties to tags.
 [[nodiscard]] std::vector<std::string> to_tags(const SnapshotTags& tags);
-// Parses tags. Ignores foreign ones; properties without a tag keep their defaults, mode AUTO.
+// Ignores unknown tags. A property without a tag keeps its default, but the mode becomes AUTO.
 [[nodiscard]] SnapshotTags parse_tags(const std::vector<std::string>& strings);
 
 // Paths in the mover's mount namespace. The volume always has the same path, so that restic
@@ -44,17 +47,16 @@ inline constexpr std::string_view kRepositoryPath = "/repository";
 inline constexpr std::string_view kCachePath = "/cache";
 inline constexpr std::string_view kTemporaryPath = "/tmp";
 inline constexpr std::string_view kResticPath = "/restic";
-// The name of the file in a snapshot of blocks.
+// The name of the only file in a block-level backup.
 inline constexpr std::string_view kBlocksFile = "blocks";
 
-// Immutable after construction.
+// Builds the restic command lines of one transfer. Immutable after construction.
 class ResticCommands {
  public:
-  // `files` contain the job's secrets and must outlive the commands.
+  // `files` holds the job's secrets and must outlive the commands.
   ResticCommands(const internal::MoverJob& job, const SecretFiles& files);
 
-  // These commands read without a lock, because they must work while another process holds an
-  // exclusive lock.
+  // These commands take no lock, so they work while another process holds an exclusive lock.
   [[nodiscard]] CommandLine list_locks() const;
   [[nodiscard]] CommandLine list_locks_without_region() const;
   [[nodiscard]] CommandLine read_lock(std::string_view id) const;
@@ -64,14 +66,14 @@ class ResticCommands {
   [[nodiscard]] CommandLine init() const;
   [[nodiscard]] CommandLine unlock() const;
   [[nodiscard]] CommandLine back_up_files(const SnapshotTags& tags) const;
-  // Stores the data from standard input.
+  // Backs up the stream of blocks that restic reads from standard input.
   [[nodiscard]] CommandLine back_up_blocks(const SnapshotTags& tags) const;
-  // Restores onto the volume, including owner, mode and times of its root directory. Omits
-  // trusted.* attributes if restic supports that [P-XFER-4]: on btrfs a backup contains them, but a
-  // restore may not set them.
+  // Restores to the volume, including the owner, mode and times of its root directory. Omits
+  // trusted.* xattrs if restic supports that [P-XFER-4]: a backup of btrfs contains them, but
+  // restic lacks the capability to set them.
   [[nodiscard]] CommandLine restore_files(std::string_view snapshot_id) const;
-  // Writes nothing: compares the content of each file with the hashes in the repository, and
-  // reports matching files as skipped.
+  // Does not modify the volume. Compares the content of each file with the hashes in the
+  // repository, and reports matching files as skipped.
   [[nodiscard]] CommandLine compare_files(std::string_view snapshot_id) const;
   [[nodiscard]] CommandLine list_files(std::string_view snapshot_id) const;
   // Writes all files as an archive, or the stream of blocks, to standard output.
@@ -79,7 +81,7 @@ class ResticCommands {
   [[nodiscard]] CommandLine dump_blocks(std::string_view snapshot_id) const;
   // Removes the snapshots and the data that only they reference.
   [[nodiscard]] CommandLine forget(const std::vector<std::string>& snapshot_ids) const;
-  // Removes only the snapshot. A later deletion frees the space.
+  // Removes the snapshot but not its data, which the next forget() or prune() frees.
   [[nodiscard]] CommandLine forget_only(std::string_view snapshot_id) const;
   // Removes data that no snapshot references.
   [[nodiscard]] CommandLine prune() const;

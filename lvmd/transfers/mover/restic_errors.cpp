@@ -116,8 +116,7 @@ struct Phrase {
 constexpr auto kPhrases = std::to_array<Phrase>({
     {cause::kWrongPassword, "wrong password for repository {}: correct credentials.password"},
     {cause::kLocked,
-     "another program has held a lock of repository {} for 5 minutes: try again when it has "
-     "ended"},
+     "another process has held a lock on repository {} for 5 minutes: retry when it finishes"},
     {cause::kRepositoryNotFound, "there is no repository at {}: correct repository.location"},
     {cause::kRepositoryFull, "repository {} has no space left: free space there"},
     {cause::kNoSpace, "the volume is too small for the backup: restore onto a larger one"},
@@ -196,8 +195,8 @@ v1::TransferError explain_stall(v1::TransferError stalled, const ResticFailure& 
   return stalled;
 }
 
-bool is_hopeless(const v1::TransferError& error, std::string_view line,
-                 std::chrono::steady_clock::duration tried) {
+bool should_stop_retrying(const v1::TransferError& error, std::string_view line,
+                          std::chrono::steady_clock::duration tried) {
   const bool tries_again = line.contains("retrying after");
   if (tries_again && !error.transient() && error.reason() != cause::kMoverFailed) return true;
   return (tries_again || error.reason() == cause::kUnreachable) && tried >= kOpeningTimeout;

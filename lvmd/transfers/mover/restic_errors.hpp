@@ -1,4 +1,4 @@
-// Explains failures of restic [P-XFER-12].
+// Translates restic's exit codes and error output into transfer errors [P-XFER-12].
 #pragma once
 
 #include <chrono>
@@ -12,38 +12,37 @@ namespace lvmd::transfers::mover {
 // restic's exit code when the repository does not exist.
 inline constexpr int kNoRepository = 10;
 
-// A failed run of restic.
 struct ResticFailure {
-  // One of the constants in namespace code.
+  // The step that failed: a constant from namespace `code` (step_result.hpp).
   std::string_view step;
   // The exit code, or the negated number of a signal.
   int exit_code = 0;
-  // The standard error: texts of parse_error_line(), one per line, redacted.
+  // Standard error after parse_error_line(), one message per line, with secrets removed.
   std::string errors{};
   // The location of the repository, for the message.
   std::string repository;
-  // The command, for the message: "backup".
+  // The name of the command for the message, such as "backup".
   std::string command;
 };
 
-// Derives the error from the exit code and, where that is not specific, from known texts of restic
-// and its libraries. An unknown text becomes MoverFailed and is part of the message. A pure
-// function.
+// Derives the error from the exit code or, if that is not specific, from known error messages. An
+// unknown message is quoted with the reason MoverFailed. This is a pure function.
 [[nodiscard]] v1::TransferError explain(const ResticFailure& failure);
 
-// Explains a stalled run. Returns RepositoryUnreachable when its output shows that, otherwise
-// `stalled` with the last line of the output in its message. A pure function.
+// Refines `stalled`, the error of a transfer that stopped making progress. Returns
+// RepositoryUnreachable if restic's output shows that cause. Otherwise returns `stalled` with the
+// last line of output appended. This is a pure function.
 [[nodiscard]] v1::TransferError explain_stall(v1::TransferError stalled,
                                               const ResticFailure& failure);
 
-// Whether a running restic will not succeed by retrying. `error` is the explanation of `line`.
-// restic retries nearly everything for 15 minutes; this returns true when the cause is permanent,
-// or when the repository could not be opened for a minute [P-XFER-14].
-[[nodiscard]] bool is_hopeless(const v1::TransferError& error, std::string_view line,
-                               std::chrono::steady_clock::duration tried);
+// Returns true if the cause is permanent or restic has tried to open the repository for a minute
+// [P-XFER-14]. restic itself would retry for 15 minutes. `line` is a line of its standard error,
+// `error` is explain()'s result for it, and `tried` is the time since restic started.
+[[nodiscard]] bool should_stop_retrying(const v1::TransferError& error, std::string_view line,
+                                        std::chrono::steady_clock::duration tried);
 
-// The same for a run after the repository was opened: true when the store rejected a request
-// because it is full. restic may retry for 15 minutes, or not end after that [P-XFER-14].
+// Returns true if the storage backend rejected a request because it is full. restic would retry for
+// 15 minutes and may hang after that [P-XFER-14].
 [[nodiscard]] bool is_out_of_space(const v1::TransferError& error, std::string_view line);
 
 }  // namespace lvmd::transfers::mover

@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::transfers::mover {
 
@@ -44,35 +44,34 @@ using OutputMessage = std::variant<std::monostate, StatusMessage, BackupSummary,
 // Parses a line of the standard output of a backup or restore.
 [[nodiscard]] OutputMessage parse_output(std::string_view line);
 
-// The text of a line of standard error: the message with the file's path, or the line itself when
-// it is not JSON.
+// A line of standard error. `text` is the message and path from a JSON line, or else the raw line.
 struct ErrorLine {
   std::string text;
-  // restic could not read or write a file.
+  // True if restic could not read or write a file.
   bool about_file = false;
 };
 [[nodiscard]] ErrorLine parse_error_line(std::string_view line);
 
 struct Snapshot {
   std::string id;
-  // RFC 3339, as restic writes it. The order of the texts is nearly the order of the times.
+  // RFC 3339, as restic writes it. Sorting these strings gives approximately chronological order.
   std::string time;
   std::vector<std::string> tags;
 };
 
-// Parses the output of `snapshots`. Internal when it is invalid.
+// Parses the output of `restic snapshots`. Returns Internal if it is invalid.
 [[nodiscard]] Result<std::vector<Snapshot>> parse_snapshots(std::string_view text);
-// Parses the output of `cat snapshot`, which contains no id. Internal when it is invalid.
+// Parses the output of `restic cat snapshot`, which has no id. Returns Internal if it is invalid.
 [[nodiscard]] Result<Snapshot> parse_snapshot(std::string_view text);
 
-// The output of `cat lock`.
+// The output of `restic cat lock`.
 struct RepositoryLock {
   std::string hostname;
   std::int64_t pid = 0;
 };
 [[nodiscard]] Result<RepositoryLock> parse_lock(std::string_view text);
 
-// Parses the output of `list locks`: one id per line. Ignores other lines.
+// Parses the output of `restic list locks`: one id per line. Ignores other lines.
 [[nodiscard]] std::vector<std::string> parse_ids(std::string_view text);
 
 }  // namespace lvmd::transfers::mover

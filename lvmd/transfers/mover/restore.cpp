@@ -8,13 +8,13 @@
 #include <variant>
 #include <vector>
 
-#include "lvmd/model/mount_rules.hpp"
-#include "lvmd/probe/make_filesystem.hpp"
+#include "lib/fs_types/fs_type.hpp"
+#include "lvmd/filesystem/content/mkfs.hpp"
+#include "lvmd/filesystem/paths/mount_rules.hpp"
 #include "lvmd/transfers/mover/file_node.hpp"
-#include "lvmd/transfers/mover/restore_uuid.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
 #include "lvmd/transfers/mover/task.hpp"
-#include "lvmd/transfers/mover/volume_mount.hpp"
+#include "lvmd/transfers/mover/volume.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
@@ -28,8 +28,8 @@ StepResult<Snapshot> find_snapshot(const Task& task) {
   const auto missing = [&task](std::string_view what, std::string_view id) {
     return failed(
         code::kRestore, cause::kSnapshotNotFound,
-        fmt::format("repository {} contains no snapshot with {} \"{}\": correct it, or back "
-                    "up again",
+        fmt::format("repository {} contains no snapshot with {} \"{}\": correct the id, or "
+                    "create a new backup",
                     task.job.repository().location(), what, id));
   };
   if (!task.job.backup_id().empty()) {
@@ -60,23 +60,23 @@ StepResult<void> check_size(const Task& task, const SnapshotTags& tags) {
 std::unexpected<TransferFailure> not_blank(const Task& task) {
   return failed(code::kRestore, cause::kNotBlank,
                 fmt::format("volume {} is not blank: {}: restore onto a new volume",
-                            task.volume.name, *task.contents.not_blank));
+                            task.volume.name, *task.contents.not_blank_reason));
 }
 
 bool has_own_file_system(const Task& task) {
   return task.contents.uuid && task.contents.uuid == uuid_of_restore(task.job.id());
 }
 
-// Erases what an earlier attempt of this restore left [P-XFER-21]. The mark permits this, but the
-// content must confirm it as far as possible: a file system must have the UUID of the restore, and
-// an incomplete one has no signature. Restored blocks have the content of the backup, which
-// confirms nothing.
+// Erases what an earlier attempt of this restore wrote [P-XFER-21]. The restore tag permits this,
+// but the content is also checked: a file system must have this restore's UUID or, if incomplete,
+// no signature. The content of a block-level restore cannot be checked.
 StepResult<void> erase_earlier_attempt(const Task& task, v1::Mode mode) {
   const Contents& contents = task.contents;
-  if (!contents.not_blank) return {};
+  if (!contents.not_blank_reason) return {};
   const bool own = mode == v1::MODE_BLOCKS || !contents.has_signature || has_own_file_system(task);
   if (contents.in_use || !own) return not_blank(task);
-  if (auto erased = erase_own(std::string{kDevicePath}, contents.fs_type.value_or("")); !erased)
+  if (auto erased = erase_restored_content(std::string{kDevicePath}, contents.fs_type.value_or(""));
+      !erased)
     return volume_failed(task, erased.error());
   return {};
 }
@@ -84,7 +84,7 @@ StepResult<void> erase_earlier_attempt(const Task& task, v1::Mode mode) {
 StepResult<void> make_file_system(const Task& task, const std::string& type) {
   const std::string device{kDevicePath};
   const std::string uuid = uuid_of_restore(task.job.id());
-  if (auto made = probe::make_filesystem(device, type, uuid); !made)
+  if (auto made = filesystem::make_filesystem(device, type, uuid); !made)
     return volume_failed(task, made.error());
   return {};
 }
@@ -92,17 +92,17 @@ StepResult<void> make_file_system(const Task& task, const std::string& type) {
 // A run of `restic restore`, which stores its summary in `summary`.
 ResticCall restore_call(const Task& task, std::string_view name, CommandLine command,
                         std::optional<RestoreSummary>& summary) {
-  const LineCutter lines{
+  const LineSplitter lines{
       [&task, &summary](std::string_view line) -> std::optional<TransferFailure> {
         const OutputMessage message = parse_output(line);
         if (const auto* status = std::get_if<StatusMessage>(&message))
-          return take_status(task, *status);
+          return update_progress(task, *status);
         if (const auto* end = std::get_if<RestoreSummary>(&message)) summary = *end;
         return std::nullopt;
       }};
   return {.name = name,
           .command = std::move(command),
-          .silent = false,
+          .reads_are_progress = false,
           .with_capabilities = true,
           .on_output = lines};
 }
@@ -115,14 +115,14 @@ std::unexpected<TransferFailure> no_summary(const Task& task, std::string_view n
 // A run of `restic ls`. Fails at the first file on the volume whose type, owner, mode, size or time
 // differs from that in the snapshot.
 ResticCall metadata_call(const Task& task, const std::string& snapshot_id) {
-  const LineCutter lines{[&task](std::string_view line) -> std::optional<TransferFailure> {
+  const LineSplitter lines{[&task](std::string_view line) -> std::optional<TransferFailure> {
     const auto node = parse_node(line);
-    task.record().moved();
-    if (!node || node->type == 0 || has_replaced_bytes(node->path)) return std::nullopt;
+    task.record().reset_stall_timer();
+    if (!node || node->type == 0 || had_invalid_utf8(node->path)) return std::nullopt;
     struct stat found{};
     const bool there = ::lstat(node->path.c_str(), &found) == 0;
     const auto differs = there ? difference(*node, found)
-                               : std::optional{errno_error(errno, "it cannot be found").message};
+                               : std::optional{errno_error(errno, "cannot stat it").message};
     if (!differs) return std::nullopt;
     task.transfer().mutable_verification()->set_result(v1::Verification::RESULT_DIFFERS);
     return failed(code::kVerification, cause::kMoverFailed,
@@ -159,7 +159,7 @@ StepResult<void> verify_files(const Task& task, const Snapshot& snapshot, const 
   if (!mounted) return volume_failed(task, mounted.error());
   task.record().step("verifying");
   task.record().reset_progress();
-  // restic compares one file after another, and so leaves time of the disk and the processors.
+  // restic compares files sequentially, which leaves disk and CPU capacity for a second process.
   constexpr std::string_view kCompare = "restore --dry-run";
   std::optional<RestoreSummary> compared;
   std::vector<ResticCall> calls;
@@ -174,8 +174,8 @@ StepResult<void> verify_files(const Task& task, const Snapshot& snapshot, const 
   if (compared->restored_bytes != 0) {
     verification.set_result(v1::Verification::RESULT_DIFFERS);
     return failed(code::kVerification, cause::kMoverFailed,
-                  fmt::format("{} bytes on volume {} differ from the repository: check the disks "
-                              "below it",
+                  fmt::format("{} bytes on volume {} differ from the repository: check the "
+                              "underlying disks",
                               compared->restored_bytes, task.volume.name));
   }
   if (auto unmounted = mounted->unmount(); !unmounted)
@@ -184,11 +184,12 @@ StepResult<void> verify_files(const Task& task, const Snapshot& snapshot, const 
   return {};
 }
 
-// The volume has no mark of this restore and is not blank, so nothing is written to it [P-XFER-22].
-// If it contains the file system of this restore, a version of lvmd without marks restored it. That
-// version left no sign of completion, so the content decides.
-StepResult<void> recognise(const Task& task, const Snapshot& snapshot, const SnapshotTags& tags) {
-  if (!task.contents.not_blank)
+// Handles a volume without this restore's tag, and never writes to it [P-XFER-22]. If it has this
+// restore's file system, an older lvmd without restore tags restored it. That version did not
+// record completion, so the content is compared with the backup.
+StepResult<void> verify_untagged_volume(const Task& task, const Snapshot& snapshot,
+                                        const SnapshotTags& tags) {
+  if (!task.contents.not_blank_reason)
     return failed(code::kRestore, cause::kNotBlank,
                   fmt::format("volume {} was in use when this restore was started: start it again",
                               task.volume.name),
@@ -205,7 +206,7 @@ StepResult<void> recognise(const Task& task, const Snapshot& snapshot, const Sna
   return failed(
       code::kRestore, cause::kNotBlank,
       fmt::format(
-          "volume {} has the file system of this restore, but no mark of the restore, and its "
+          "volume {} has the file system of this restore, but no restore tag, and its "
           "content differs from the backup ({}): it has been used since, or an older lvmd left "
           "it unfinished. Nothing was written to it: restore onto a new volume",
           task.volume.name, error.message()));
@@ -219,27 +220,29 @@ StepResult<void> restore(const Task& task) {
     return failed(code::kRestore, cause::kRepositoryNotFound,
                   fmt::format("there is no repository at {}: correct repository.location",
                               task.job.repository().location()));
-  RETURN_IF_ERROR(task.restic.remove_dead_locks());
+  RETURN_IF_ERROR(task.restic.remove_stale_locks());
   ASSIGN_OR_RETURN(const auto snapshot, find_snapshot(task));
   const SnapshotTags tags = parse_tags(snapshot.tags);
-  const bool known_type =
-      std::ranges::find(model::kFileSystems, tags.fs_type) != model::kFileSystems.end();
+  const bool known_type = fs_types::find(tags.fs_type) != nullptr;
   if (tags.mode == v1::MODE_AUTO || (tags.mode == v1::MODE_FILES && !known_type))
     return failed(code::kRestore, cause::kSnapshotNotFound,
-                  fmt::format("snapshot {} in repository {} is not a backup of lvmd", snapshot.id,
+                  fmt::format("snapshot {} in repository {} was not created by lvmd", snapshot.id,
                               task.job.repository().location()));
   if (tags.mode == v1::MODE_BLOCKS && task.job.only_files())
     return failed(
         code::kRestore, cause::kAccessDenied,
-        fmt::format("udev would read the blocks of this backup on volume {}: restore it as "
-                    "root, or onto a volume whose name is a UUID in lower case",
-                    task.volume.name));
+        fmt::format(
+            "refusing to restore a block-level backup onto volume {}, because udev would probe "
+            "the untrusted content: send the request as root, or restore onto a volume "
+            "whose name is a UUID in lower case",
+            task.volume.name));
   task.transfer().set_snapshot_id(snapshot.id);
   task.transfer().set_mode(tags.mode);
   if (known_type) task.transfer().set_fs_type(tags.fs_type);
   task.transfer().set_block_volume(tags.block_volume);
   RETURN_IF_ERROR(check_size(task, tags));
-  if (task.job.mark() != internal::RESTORE_MARK_BEGUN) return recognise(task, snapshot, tags);
+  if (task.job.mark() != internal::RESTORE_MARK_BEGUN)
+    return verify_untagged_volume(task, snapshot, tags);
   RETURN_IF_ERROR(erase_earlier_attempt(task, tags.mode));
   if (tags.mode == v1::MODE_BLOCKS) return restore_blocks(task, snapshot.id);
   task.record().step("mounting");

@@ -44,11 +44,11 @@ Status restrict_mount(const std::string& path, std::uint64_t attributes) {
   if (::syscall(SYS_mount_setattr, AT_FDCWD, path.c_str(), AT_RECURSIVE, &change, sizeof change) ==
       0)
     return {};
-  return fail_errno(errno, fmt::format("restrict the mount {}", path));
+  return fail_errno(errno, fmt::format("set the mount attributes of {}", path));
 }
 
 // Bind-mounts `from` at `to`, including the mounts below it. Creates `to`.
-Status show(const std::string& from, const std::string& to, std::uint64_t attributes) {
+Status bind_mount(const std::string& from, const std::string& to, std::uint64_t attributes) {
   std::error_code error;
   if (fs::is_directory(from, error)) {
     fs::create_directories(to, error);
@@ -59,14 +59,14 @@ Status show(const std::string& from, const std::string& to, std::uint64_t attrib
   }
   if (error) return fail(Code::kInternal, "{}: {}", to, error.message());
   if (::mount(from.c_str(), to.c_str(), nullptr, MS_BIND | MS_REC, nullptr) != 0)
-    return fail_errno(errno, fmt::format("show {} in the sandbox", from));
+    return fail_errno(errno, fmt::format("bind-mount {} into the sandbox", from));
   return attributes == 0 ? Status{} : restrict_mount(to, attributes);
 }
 
 std::string staged(std::string_view path) { return fmt::format("{}{}", kStage, path); }
 
-// Shows a path of the host if it exists. /bin and similar may be directories or links into /usr.
-Status show_if_there(const std::string& path) {
+// Bind-mounts a host path if it exists. /bin and similar may be symbolic links into /usr.
+Status bind_mount_if_exists(const std::string& path) {
   std::error_code error;
   const fs::file_status status = fs::symlink_status(path, error);
   if (fs::is_symlink(status) && fs::path{path}.parent_path() == "/") {
@@ -75,37 +75,37 @@ Status show_if_there(const std::string& path) {
   }
   // A dangling link counts as missing.
   if (!fs::exists(path, error)) return {};
-  return show(path, staged(path), kReadOnly);
+  return bind_mount(path, staged(path), kReadOnly);
 }
 
-Status make_temporary_folder(std::uint64_t bytes) {
+Status make_temporary_directory(std::uint64_t bytes) {
   const std::string path = staged(kTemporaryPath);
   std::error_code error;
   fs::create_directory(path, error);
   if (error) return fail(Code::kInternal, "{}: {}", kTemporaryPath, error.message());
   if (::mount("tmpfs", path.c_str(), "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC,
               fmt::format("mode=0700,size={}", bytes).c_str()) != 0)
-    return fail_errno(errno, "mount the folder of restic's temporary files");
+    return fail_errno(errno, "mount a tmpfs for restic's temporary files");
   return {};
 }
 
 Status build_root(const SandboxPlan& plan, const UniqueFd& cache) {
   if (::mount("tmpfs", kStage, "tmpfs", MS_NOSUID | MS_NOEXEC, "mode=0755,size=1m") != 0)
     return fail_errno(errno, "mount the sandbox's root");
-  for (const char* const path : kPrograms) RETURN_IF_ERROR(show_if_there(path));
-  for (const char* const path : kConfiguration) RETURN_IF_ERROR(show_if_there(path));
-  for (const char* const path : kDeviceNodes) RETURN_IF_ERROR(show(path, staged(path), 0));
+  for (const char* const path : kPrograms) RETURN_IF_ERROR(bind_mount_if_exists(path));
+  for (const char* const path : kConfiguration) RETURN_IF_ERROR(bind_mount_if_exists(path));
+  for (const char* const path : kDeviceNodes) RETURN_IF_ERROR(bind_mount(path, staged(path), 0));
   if (!plan.device_path.empty())
-    for (const std::string& path : {std::string{kDevicePath}, numbered_path(plan.device_path)})
-      RETURN_IF_ERROR(show(plan.device_path, staged(path), 0));
-  RETURN_IF_ERROR(show("/proc", staged("/proc"), kReadOnly | MOUNT_ATTR_NOEXEC));
-  RETURN_IF_ERROR(show(plan.restic_path, staged(kResticPath), kReadOnly));
-  const auto show_open = [](const UniqueFd& directory, std::string_view path) {
-    return show(fmt::format("/proc/self/fd/{}", directory.get()), staged(path), kData);
+    for (const std::string& path : {std::string{kDevicePath}, unique_device_path(plan.device_path)})
+      RETURN_IF_ERROR(bind_mount(plan.device_path, staged(path), 0));
+  RETURN_IF_ERROR(bind_mount("/proc", staged("/proc"), kReadOnly | MOUNT_ATTR_NOEXEC));
+  RETURN_IF_ERROR(bind_mount(plan.restic_path, staged(kResticPath), kReadOnly));
+  const auto bind_mount_fd = [](const UniqueFd& directory, std::string_view path) {
+    return bind_mount(fmt::format("/proc/self/fd/{}", directory.get()), staged(path), kData);
   };
-  RETURN_IF_ERROR(show_open(cache, kCachePath));
-  if (plan.temporary_memory > 0) RETURN_IF_ERROR(make_temporary_folder(plan.temporary_memory));
-  if (plan.repository) RETURN_IF_ERROR(show_open(plan.repository, kRepositoryPath));
+  RETURN_IF_ERROR(bind_mount_fd(cache, kCachePath));
+  if (plan.tmpfs_size_bytes > 0) RETURN_IF_ERROR(make_temporary_directory(plan.tmpfs_size_bytes));
+  if (plan.repository) RETURN_IF_ERROR(bind_mount_fd(plan.repository, kRepositoryPath));
   std::error_code error;
   fs::create_directory(staged(kVolumePath), error);
   if (error) return fail(Code::kInternal, "{}: {}", kVolumePath, error.message());
@@ -116,7 +116,8 @@ Status build_root(const SandboxPlan& plan, const UniqueFd& cache) {
 Status make_root() {
   if (::chdir(kStage) != 0) return fail_errno(errno, kStage);
   if (::syscall(SYS_pivot_root, ".", ".") != 0) return fail_errno(errno, "pivot_root");
-  if (::umount2(".", MNT_DETACH) != 0) return fail_errno(errno, "leave the host's files");
+  if (::umount2(".", MNT_DETACH) != 0)
+    return fail_errno(errno, "unmount the host's root in the sandbox");
   if (::chdir("/") != 0) return fail_errno(errno, "/");
   mount_attr change{};
   change.attr_set = MOUNT_ATTR_RDONLY;
@@ -127,7 +128,7 @@ Status make_root() {
 
 }  // namespace
 
-std::string numbered_path(const std::string& device_path) {
+std::string unique_device_path(const std::string& device_path) {
   struct stat status{};
   static_cast<void>(::stat(device_path.c_str(), &status));
   return fmt::format("{}-{}", kDevicePath, status.st_rdev);
@@ -145,7 +146,7 @@ Status harden_process() {
   return {};
 }
 
-Status leave_host(bool network) {
+Status unshare_namespaces(bool network) {
   if (::unshare(CLONE_NEWNS | CLONE_NEWIPC | (network ? 0 : CLONE_NEWNET)) != 0)
     return fail_errno(errno, "unshare mount, IPC and network namespaces");
   if (::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
@@ -156,7 +157,7 @@ Status leave_host(bool network) {
 Status enter_sandbox(const SandboxPlan& plan) {
   std::error_code error;
   fs::create_directories(plan.cache_directory, error);
-  // Opened first, because the stage may hide the path.
+  // Opened first, because mounting the new root may hide the path.
   const UniqueFd cache{::open(plan.cache_directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
   if (!cache) return fail_errno(errno, plan.cache_directory);
   RETURN_IF_ERROR(build_root(plan, cache));

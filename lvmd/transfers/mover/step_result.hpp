@@ -1,4 +1,4 @@
-// The result of a step of a transfer: a value, or the failure that ends the transfer.
+// The result of one step of a transfer such as a backup: a value, or the failure that ends it.
 #pragma once
 
 #include <expected>
@@ -10,7 +10,6 @@
 
 namespace lvmd::transfers::mover {
 
-// Why a transfer does not continue: it was cancelled, or it failed.
 struct TransferFailure {
   bool cancelled = false;
   // Set unless the transfer was cancelled.

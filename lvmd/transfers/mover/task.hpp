@@ -1,4 +1,5 @@
-// The operations of a mover. They run in the sandbox and leave no mount behind.
+// The operations of lvmd-mover, the process that runs one backup, restore, backup deletion or
+// repository check with restic. They run in its sandbox and leave no mount behind.
 #pragma once
 
 #include "internal/transfer.pb.h"
@@ -9,7 +10,7 @@
 
 namespace lvmd::transfers::mover {
 
-// What an operation works on.
+// The inputs of an operation.
 struct Task {
   const internal::MoverJob& job;
   Restic& restic;
@@ -22,26 +23,24 @@ struct Task {
   [[nodiscard]] v1::Transfer& transfer() const { return record().transfer(); }
 };
 
-// Backs the volume up [P-XFER-7, P-XFER-8].
+// Backs up the volume [P-XFER-7, P-XFER-8].
 [[nodiscard]] StepResult<void> back_up(const Task& task);
 // Restores a backup onto the volume [P-XFER-9].
 [[nodiscard]] StepResult<void> restore(const Task& task);
 // Deletes a backup [P-XFER-11].
 [[nodiscard]] StepResult<void> delete_backup(const Task& task);
-// Checks the store and the repository [P-XFER-20].
-[[nodiscard]] StepResult<void> check_store(const Task& task);
+// Checks access to the storage backend and the repository [P-XFER-20].
+[[nodiscard]] StepResult<void> check_repository_access(const Task& task);
 
-// Copies the status of a running backup or restore into the record. Never returns a failure.
-[[nodiscard]] std::optional<TransferFailure> take_status(const Task& task,
-                                                         const StatusMessage& status);
+// Copies restic's progress into the transfer record. Never returns a failure.
+[[nodiscard]] std::optional<TransferFailure> update_progress(const Task& task,
+                                                             const StatusMessage& status);
 
-// Verifies a snapshot: reads all of its data from the repository, and restic compares the hashes
-// [P-XFER-10].
-[[nodiscard]] StepResult<void> verify_stored(const Task& task, const Snapshot& snapshot);
+// Reads all data of a snapshot from the repository, so that restic verifies it [P-XFER-10].
+[[nodiscard]] StepResult<void> verify_backup(const Task& task, const Snapshot& snapshot);
 
-// Store the blocks of the device in the repository; restore them from it and verify the written
-// data.
-[[nodiscard]] StepResult<Snapshot> store_blocks(const Task& task, const SnapshotTags& tags);
+// Block-level backup and restore. The restore also verifies the data that it wrote.
+[[nodiscard]] StepResult<Snapshot> create_block_backup(const Task& task, const SnapshotTags& tags);
 [[nodiscard]] StepResult<void> restore_blocks(const Task& task, const std::string& snapshot_id);
 
 }  // namespace lvmd::transfers::mover

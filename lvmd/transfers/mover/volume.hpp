@@ -1,55 +1,92 @@
-// The logical volume of a transfer, as the kernel reports it.
+// Opens, inspects, erases and mounts the logical volume of a backup or restore.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "internal/mount.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
+#include "lvmd/filesystem/mount_table/mount_arguments.hpp"
 
 namespace lvmd::transfers::mover {
 
-// An open logical volume.
 struct Volume {
   // Open for reading. The kernel does not reuse the device number while it is open.
   UniqueFd fd{};
-  // "/dev/dm-7".
+  // For example, "/dev/dm-7".
   std::string path;
-  // "vg0/pvc-1".
+  // For example, "vg0/pvc-1".
   std::string name;
   std::uint64_t size_bytes = 0;
   bool read_only = false;
-  // The volume is a snapshot: its file system has the same UUID as the source's.
+  // True for a snapshot, whose file system has the same UUID as that of its source.
   bool snapshot = false;
 };
 
-// Opens the device. FailedPrecondition unless it is the device of that volume, by its name and uuid
-// in device-mapper. These are read while the device is open. `block_devices` is for tests.
+// Opens the device, then returns FailedPrecondition unless its device-mapper name and UUID match
+// the volume. `block_devices` is the sysfs directory that has them; tests override it.
 [[nodiscard]] Result<Volume> open_volume(const internal::VolumeDevice& device,
                                          const std::string& block_devices = "/sys/dev/block");
 
-// The content of a volume.
+// What a volume contains.
 struct Contents {
-  // The type of a file system that lvmd can mount.
+  // Set if the volume has a file system that lvmd can mount.
   std::optional<std::string> fs_type;
   // The UUID of that file system.
   std::optional<std::string> uuid;
-  // Why the volume is not blank [P-MOUNT-7], as the rest of a sentence; empty when it is blank.
-  std::optional<std::string> not_blank;
-  // libblkid finds a signature on the volume.
+  // Why the volume is not blank [P-MOUNT-7], such as "it contains ext4". Unset if it is blank.
+  std::optional<std::string> not_blank_reason;
+  // True if libblkid finds a signature on the volume.
   bool has_signature = false;
-  // A mount or another program holds the volume exclusively, so nothing else was checked.
+  // True if the volume is mounted or open exclusively. Nothing else was checked in that case.
   bool in_use = false;
 };
 
-// Examines the content of a device. Only reads.
+// Inspects the device without modifying it.
 [[nodiscard]] Result<Contents> contents_of(const std::string& device_path);
 
-// Erases content that the caller has proved to be its own. Afterwards the device is blank. The
-// block with the UUID of a file system of type `fs_type` is erased last, so that an interrupted
-// erase can be repeated; with an empty type, the first page is.
-[[nodiscard]] Status erase_own(const std::string& device_path, const std::string& fs_type);
+// Makes the device blank. The caller must have verified that its own restore wrote the content.
+// The superblock of `fs_type` (or the first page if `fs_type` is empty) is erased last. Its UUID
+// identifies the restore, so an interrupted call can be retried.
+[[nodiscard]] Status erase_restored_content(const std::string& device_path,
+                                            const std::string& fs_type);
+
+// Returns the options for mounting the volume's file system read-only [P-MOUNT-6].
+[[nodiscard]] filesystem::MountSpec read_only_spec(const Volume& volume, std::string_view fs_type);
+
+// Mounts the volume at kVolumePath in the sandbox. The destructor unmounts it.
+class VolumeMount {
+ public:
+  // Returns the error from the kernel if the mount fails.
+  [[nodiscard]] static Result<VolumeMount> make(const filesystem::MountSpec& spec);
+
+  VolumeMount(const VolumeMount&) = delete;
+  VolumeMount& operator=(const VolumeMount&) = delete;
+  VolumeMount(VolumeMount&& other) noexcept;
+  VolumeMount& operator=(VolumeMount&&) = delete;
+  ~VolumeMount();
+
+  // Flushes all written data to the volume. An error means that some data may be lost.
+  [[nodiscard]] Status flush() const;
+  // Unmounts the volume. This must succeed before the transfer ends, because the client may then
+  // delete the volume.
+  [[nodiscard]] Status unmount();
+
+ private:
+  VolumeMount() = default;
+  bool mounted_ = true;
+};
+
+// Drops the device's page cache, so that the next read comes from the disk.
+[[nodiscard]] Status drop_cache(const std::string& device_path);
+
+// Returns the UUID for the file system that restore `id` creates, so that a retry recognises it
+// [P-XFER-9]. If `id` is a UUID, returns it in lower case. Otherwise builds a version 8 UUID (RFC
+// 9562) from the first 16 bytes of the SHA-256 of "lvmd.v1.restore:" and `id`. This mapping is part
+// of the on-disk format and must never change.
+[[nodiscard]] std::string uuid_of_restore(std::string_view id);
 
 }  // namespace lvmd::transfers::mover

@@ -35,8 +35,7 @@ Status check_repository(const v1::Repository& repository) {
   return {};
 }
 
-// Each secret becomes one line of a file that restic or its libraries read. Messages contain the
-// field's name, never the value.
+// Each secret becomes one line of a file that restic reads. Errors never contain the value.
 Status check_line(std::string_view field, std::string_view value) {
   if (value.size() > kMaxSecret)
     return fail(Code::kInvalidArgument, "{} has more than {} bytes", field, kMaxSecret);
@@ -45,13 +44,13 @@ Status check_line(std::string_view field, std::string_view value) {
   return {};
 }
 
-// A value in the AWS credentials file, where it is enclosed in back quotes.
+// Checks a value for the AWS credentials file, where it is enclosed in backticks.
 Status check_key_value(std::string_view field, std::string_view value) {
   RETURN_IF_ERROR(check_line(field, value));
   const auto is_plain = [](char c) { return c > ' ' && c < '\x7f' && c != '`' && c != '%'; };
   if (!std::ranges::all_of(value, is_plain))
     return fail(Code::kInvalidArgument,
-                "{} contains a blank, '%', '`', a control character or a non-ASCII character",
+                "{} contains a space, '%', '`', a control character or a non-ASCII character",
                 field);
   return {};
 }
@@ -59,10 +58,10 @@ Status check_key_value(std::string_view field, std::string_view value) {
 Status check_credentials(const v1::Credentials& credentials, std::string_view location) {
   if (credentials.password().empty())
     return fail(Code::kInvalidArgument, "credentials.password is empty");
-  // restic removes blanks at both ends of the password file.
+  // restic trims whitespace at both ends of the password file.
   if (credentials.password().front() == ' ' || credentials.password().back() == ' ' ||
       credentials.password().front() == '\t' || credentials.password().back() == '\t')
-    return fail(Code::kInvalidArgument, "credentials.password begins or ends with a blank");
+    return fail(Code::kInvalidArgument, "credentials.password begins or ends with whitespace");
   const std::array<std::pair<std::string_view, const std::string*>, 3> lines{
       {{"credentials.password", &credentials.password()},
        {"credentials.rest_user", &credentials.rest_user()},
@@ -90,14 +89,15 @@ bool is_snapshot_id(std::string_view id) {
 
 Status check_restore(const internal::MoverJob& job) {
   if (!internal::RestoreMark_IsValid(job.mark()))
-    return fail(Code::kInvalidArgument, "mark {} is unknown", static_cast<int>(job.mark()));
+    return fail(Code::kInvalidArgument, "the restore state {} in the field mark is unknown",
+                static_cast<int>(job.mark()));
   if (job.snapshot_id().empty() == job.backup_id().empty())
     return fail(Code::kInvalidArgument, "exactly one of snapshot_id and backup_id must be set");
   if (!job.backup_id().empty()) return model::check_transfer_id("backup_id", job.backup_id());
   if (!is_snapshot_id(job.snapshot_id()))
     return fail(Code::kInvalidArgument,
-                "snapshot_id \"{}\" is not an id of restic: it must have 8 to {} of the characters "
-                "0-9 and a-f",
+                "snapshot_id \"{}\" is not a restic snapshot id: it must have 8 to {} "
+                "lowercase hexadecimal digits",
                 job.snapshot_id().substr(0, kSnapshotIdLength), kSnapshotIdLength);
   return {};
 }

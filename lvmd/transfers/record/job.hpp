@@ -1,20 +1,20 @@
-// Checks of the job of a mover. Every process that receives a job from another process checks it.
+// Validates a job: the parameters that an lvmd-mover process needs to run one transfer, such as a
+// backup. Every process that receives a job validates it.
 #pragma once
 
 #include "internal/transfer.pb.h"
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::transfers {
 
-// Whether the operation needs a volume: backup and restore. The others need only a repository.
+// Returns true for a backup or a restore. The other operations need only a restic repository.
 [[nodiscard]] bool needs_volume(v1::Operation operation);
 
-// Checks everything that the job alone determines: id, names, location, options, certificates,
-// credentials, and that the fields fit the operation. Does not check the settings. InvalidArgument
-// with the name of the field; the message never contains a secret.
+// Validates the id, names, location, options, certificates and credentials, and checks that the
+// fields fit the operation. Returns InvalidArgument with the field name, never with a secret.
 [[nodiscard]] Status check_job(const internal::MoverJob& job);
 
-// Checks that the paths are absolute and the stall limit is set. InvalidArgument otherwise.
+// Returns InvalidArgument unless all paths are absolute and the stall timeout is set.
 [[nodiscard]] Status check_settings(const internal::MoverSettings& settings);
 
 }  // namespace lvmd::transfers

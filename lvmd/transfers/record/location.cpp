@@ -1,15 +1,30 @@
 #include "lvmd/transfers/record/location.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 
-#include "lvmd/base/reason.hpp"
-#include "lvmd/model/mount_rules.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/filesystem/paths/mount_rules.hpp"
 
 namespace lvmd::transfers {
+
+Status check_below_roots(std::string_view field, std::string_view location,
+                         std::span<const std::string> roots) {
+  if (!is_local(location)) return {};
+  const auto contains = [location](const std::string& root) {
+    return filesystem::is_below(location, root);
+  };
+  if (std::ranges::any_of(roots, contains)) return {};
+  return fail(Code::kInvalidArgument,
+              "{} \"{}\" is not below any of transfers.local-roots in lvmd.yaml: {}", field,
+              location, fmt::join(roots, ", "))
+      .about(field, location);
+}
+
 namespace {
 
 constexpr std::size_t kMaxLocation = 2048;
@@ -27,8 +42,8 @@ std::string_view authority(std::string_view url) {
   return url.substr(0, url.find('/'));
 }
 
-Status refuse(std::string_view field, std::string_view value, std::string_view why) {
-  return fail(Code::kInvalidArgument, "{} {}", field, why).about(field, value);
+Status refuse(std::string_view field, std::string_view value, std::string_view problem) {
+  return fail(Code::kInvalidArgument, "{} {}", field, problem).about(field, value);
 }
 
 }  // namespace
@@ -40,7 +55,7 @@ Status check_location(std::string_view field, std::string_view location) {
   if (location.empty() || location.size() > kMaxLocation)
     return refuse(field, "", fmt::format("must have 1 to {} characters", kMaxLocation));
   if (is_local(location)) {
-    if (model::is_plain_path(location) &&
+    if (filesystem::is_plain_path(location) &&
         std::ranges::none_of(location, [](char c) { return c < ' ' || c == '\x7f'; }))
       return {};
     return refuse(field, location,
@@ -48,7 +63,7 @@ Status check_location(std::string_view field, std::string_view location) {
                               location));
   }
   if (!std::ranges::all_of(location, is_graphic))
-    return refuse(field, "", "contains a blank, a control character or a non-ASCII character");
+    return refuse(field, "", "contains a space, a control character or a non-ASCII character");
   const bool s3 = location.starts_with("s3:");
   const bool rest = location.starts_with("rest:http://") || location.starts_with("rest:https://");
   if (!s3 && !rest)
@@ -57,7 +72,7 @@ Status check_location(std::string_view field, std::string_view location) {
   const std::string_view host = authority(location.substr(location.find(':') + 1));
   if (host.empty()) return refuse(field, "", "contains no host");
   if (host.contains('@'))
-    return refuse(field, "", "contains a user or password: put them into the credentials");
+    return refuse(field, "", "contains a user or password: set them in credentials instead");
   return {};
 }
 
@@ -69,10 +84,11 @@ Status check_option(std::string_view field, std::string_view name, std::string_v
   // restic splits the value of -o at commas.
   if (value.size() > kMaxOptionValue || !std::ranges::all_of(value, is_graphic) ||
       value.contains(',') || value.contains('"'))
-    return refuse(field, name,
-                  fmt::format("{} has an invalid value: it must have at most {} printable ASCII "
-                              "characters other than blanks, commas and quotes",
-                              name, kMaxOptionValue));
+    return refuse(
+        field, name,
+        fmt::format("\"{}\" has an invalid value: it must have at most {} printable ASCII "
+                    "characters other than spaces, commas and quotes",
+                    name, kMaxOptionValue));
   return {};
 }
 

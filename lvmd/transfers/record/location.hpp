@@ -1,23 +1,32 @@
-// Checks repository locations in restic's syntax [P-XFER-18].
+// Validates the location and the options of a restic repository [P-XFER-18]. In each function,
+// `field` is the name of the request field, for the error message.
 #pragma once
 
+#include <span>
+#include <string>
 #include <string_view>
 
-#include "lvmd/base/result.hpp"
+#include "lib/base/result.hpp"
 
 namespace lvmd::transfers {
 
-// Whether the location is an absolute path.
+// `roots` are the directories that may contain local repositories (`transfers.local-roots` in
+// lvmd.yaml). Returns InvalidArgument for a local path that is not strictly below one of them, and
+// accepts any remote location. Call check_location() first, because it rejects ".." in a path.
+[[nodiscard]] Status check_below_roots(std::string_view field, std::string_view location,
+                                       std::span<const std::string> roots);
+
+// Returns true if the location is an absolute path.
 [[nodiscard]] bool is_local(std::string_view location);
 
-// Accepts "s3:…", "rest:http(s)://…/" and absolute paths without empty, `.` or `..` parts. Rejects
-// locations with a user, password, blank or control character, and restic's other backends: these
-// run programs of the host or need secrets that `Credentials` does not contain. InvalidArgument
-// with `field`; the message does not repeat a location that may contain a password.
+// Accepts "s3:…", "rest:http(s)://…/" and absolute paths without empty, `.` or `..` components.
+// Rejects URLs with a user, password, space or control character. Rejects restic's other backends,
+// which run host programs or need secrets that `Credentials` lacks. Returns InvalidArgument with
+// `field`; the message never quotes a location that may contain a password.
 [[nodiscard]] Status check_location(std::string_view field, std::string_view location);
 
-// Accepts those of restic's extended options (-o) that select neither a program nor a file.
-// InvalidArgument with `field` and the allowed options.
+// Accepts only those extended options of restic (-o) that name neither a program nor a file.
+// Otherwise returns InvalidArgument with `field` and the allowed options.
 [[nodiscard]] Status check_option(std::string_view field, std::string_view name,
                                   std::string_view value);
 

@@ -1,9 +1,12 @@
 #include "lvmd/transfers/record/record.hpp"
 
+#include <fmt/format.h>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <utility>
 
 #include "lvmd/transfers/record/sha256.hpp"
 
@@ -119,6 +122,31 @@ Result<internal::TransferRecord> from_bytes(std::string_view bytes, const Transf
     return std::unexpected(bad("it is not a serialized record").error());
   RETURN_IF_ERROR(check_record(record));
   if (key_of(record) != key) return std::unexpected(bad("it belongs to another transfer").error());
+  return record;
+}
+
+namespace {
+
+std::string_view execution_failed(v1::Operation operation) {
+  if (operation == v1::OPERATION_RESTORE) return "RestoreExecutionFailed";
+  if (operation == v1::OPERATION_DELETE) return "DeleteExecutionFailed";
+  if (operation == v1::OPERATION_CHECK) return "CheckExecutionFailed";
+  return "SnapshotExecutionFailed";
+}
+
+}  // namespace
+
+internal::TransferRecord as_interrupted(internal::TransferRecord record, Time now) {
+  v1::Transfer& transfer = *record.mutable_transfer();
+  if (has_ended(transfer.phase())) return record;
+  transfer.set_phase(v1::PHASE_FAILED);
+  *transfer.mutable_completion_time() = to_timestamp(now);
+  v1::TransferError& error = *transfer.mutable_error();
+  error.set_code(std::string{execution_failed(transfer.operation())});
+  error.set_reason("Interrupted");
+  error.set_message(fmt::format("the mover process exited before the {} finished: start it again",
+                                operation_name(transfer.operation())));
+  error.set_transient(true);
   return record;
 }
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::transfers {

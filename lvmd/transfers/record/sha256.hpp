@@ -1,5 +1,5 @@
-// SHA-256 from libcrypto, which gRPC links anyway. The kernel's (AF_ALG) would need a module and a
-// socket in the sandbox.
+// SHA-256 from libcrypto, which gRPC links anyway. The kernel's implementation (AF_ALG) would need
+// a kernel module and a socket in the sandbox.
 #pragma once
 
 #include <openssl/evp.h>
@@ -7,11 +7,11 @@
 #include <string>
 #include <string_view>
 
-#include "lvmd/base/unique_c.hpp"
+#include "lib/base/unique_c.hpp"
 
 namespace lvmd::transfers {
 
-// Hashes data that arrives in pieces.
+// Computes a hash incrementally.
 class Sha256 {
  public:
   static constexpr std::size_t kSize = 32;

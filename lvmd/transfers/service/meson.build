@@ -1,17 +1,15 @@
-transfer_service_deps = [
-  volume_service_dep,
-  transfer_records_dep,
-]
+transfer_service_deps = [transfer_records_dep, volume_service_dep]
 transfer_service = static_library(
-  'transfer-service',
+  'transfer_service',
   'module.cpp',
-  'restore_marks.cpp',
-  'supervisor_link.cpp',
+  'restore_tags.cpp',
   'transfer_checks.cpp',
-  'transfer_index.cpp',
   'transfer_control.cpp',
-  'transfer_service.cpp',
+  'transfer_index.cpp',
   dependencies: transfer_service_deps,
   kwargs: module_options,
 )
-transfer_service_dep = declare_dependency(link_with: transfer_service, dependencies: transfer_service_deps)
+transfer_service_dep = declare_dependency(
+  link_with: transfer_service,
+  dependencies: transfer_service_deps,
+)

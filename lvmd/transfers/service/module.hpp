@@ -1,4 +1,5 @@
-// The server's module for TransferService.
+// The lvmd-server module that serves TransferService: backups, restores, backup deletions and
+// repository checks.
 #pragma once
 
 #include <memory>
@@ -9,7 +10,8 @@
 
 namespace lvmd::transfers {
 
-// Both references must outlive the module. Detach `backend` before destroying the module.
+// Both references must outlive the module. Call backend.detach() before destroying the module,
+// so that the backend no longer calls back into it.
 [[nodiscard]] std::unique_ptr<server::Module> make_server_module(server::Host& host,
                                                                  const internal::ServerSetup& setup,
                                                                  volumes::Backend& backend);

@@ -2,11 +2,10 @@
 
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/transfers/record/job.hpp"
-#include "lvmd/transfers/record/local_root.hpp"
 #include "lvmd/transfers/record/location.hpp"
 #include "lvmd/transfers/record/record_name.hpp"
 #include "lvmd/volumes/service/request_checks.hpp"
@@ -15,7 +14,7 @@
 namespace lvmd::transfers {
 namespace {
 
-// Sets the general reason if the error has none.
+// Sets the default reason if the error has none.
 Status with_reason(Status result) {
   if (!result && result.error().reason.empty()) {
     result.error().reason = reason::kInvalidTransfer;
@@ -23,7 +22,7 @@ Status with_reason(Status result) {
   return result;
 }
 
-// The fields that all requests have.
+// Copies the fields that all requests have.
 template <typename Request>
 internal::MoverJob job_of(v1::Operation operation, const Request& request) {
   internal::MoverJob job;
@@ -35,7 +34,7 @@ internal::MoverJob job_of(v1::Operation operation, const Request& request) {
   return job;
 }
 
-// Sets the names of the volume and its group. An Error when the class does not exist.
+// Sets the LV and VG names. Fails if the device class does not exist.
 template <typename Request>
 Status name_volume(const model::ClassCatalog& catalog, const Request& request,
                    internal::MoverJob& job) {
@@ -57,7 +56,7 @@ Status check_job_of_caller(const internal::MoverJob& job,
 
 Status check_mode(int mode) {
   if (v1::Mode_IsValid(mode)) return {};
-  return fail(Code::kInvalidArgument, "mode is {}, which is not a mode of lvmd.v1.Mode", mode)
+  return fail(Code::kInvalidArgument, "mode {} is not a value of lvmd.v1.Mode", mode)
       .about("mode", mode);
 }
 

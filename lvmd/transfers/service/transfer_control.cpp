@@ -1,15 +1,39 @@
 #include "lvmd/transfers/service/transfer_control.hpp"
 
-#include <optional>
-#include <utility>
+#include <fmt/format.h>
 
-#include "lvmd/base/failpoint.hpp"
-#include "lvmd/base/reason.hpp"
-#include "lvmd/ipc/wipe.hpp"
+#include "lib/base/failpoint.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/ipc/convert.hpp"
 #include "lvmd/transfers/record/record.hpp"
-#include "lvmd/transfers/service/secret_job.hpp"
 
 namespace lvmd::transfers {
+
+void SupervisorLink::request(internal::TransferRequest request, Callback done) {
+  internal::ChildEvent event;
+  *event.mutable_transfer() = std::move(request);
+  if (const auto number = replies_.add(std::move(done))) {
+    event.mutable_transfer()->set_number(*number);
+    if (const Status sent = send_(event); !sent) replies_.complete(*number, sent);
+  }
+  if (event.transfer().has_start())
+    ipc::wipe(*event.mutable_transfer()->mutable_start()->mutable_credentials());
+}
+
+void SupervisorLink::handle_reply(const internal::TransferReply& reply) {
+  const Status result =
+      reply.has_error() ? Status{std::unexpected(ipc::from_proto(reply.error()))} : Status{};
+  if (!replies_.complete(reply.number(), result))
+    log::warning(
+        fmt::format("dropped the supervisor's reply to unknown request {}", reply.number()));
+}
+
+void SupervisorLink::supervisor_lost() {
+  replies_.end(fail(Code::kUnavailable, "lvmd's supervisor has exited: retry after lvmd restarts")
+                   .because(reason::kStopping));
+}
+
 namespace {
 
 TransferKey key_of(const internal::MoverJob& job) {
@@ -18,8 +42,7 @@ TransferKey key_of(const internal::MoverJob& job) {
 
 Error differs(const TransferKey& key) {
   return make_error(Code::kAlreadyExists,
-                    "a {} with id \"{}\" already exists for another request: use "
-                    "another id",
+                    "a {} with id \"{}\" already exists with different parameters: use another id",
                     operation_name(key.operation), key.id)
       .because(reason::kTransferDiffers);
 }
@@ -31,22 +54,25 @@ TransferControl::TransferControl(const internal::TransferSetup& setup, Superviso
     : local_roots_(setup.local_roots().begin(), setup.local_roots().end()),
       max_running_(setup.max_running()),
       link_(link),
-      marks_(backend),
+      restore_tags_(backend),
       index_(setup.record_directory(),
-             {.is_done = [this](const v1::Transfer& restore) { return marks_.is_cleared(restore); },
-              .carry_out =
+             {.is_done =
+                  [this](const v1::Transfer& restore) {
+                    return restore_tags_.is_begun_tag_gone(restore);
+                  },
+              .start_work =
                   [this](const v1::Transfer& restore, std::function<void()> ended) {
-                    marks_.complete(restore, std::move(ended));
+                    restore_tags_.complete(restore, std::move(ended));
                   }}) {
-  if (setup.has_restic()) restic_problem_ = setup.restic().problem();
+  if (setup.has_restic()) restic_error_ = setup.restic().problem();
 }
 
 void TransferControl::set_restic(const internal::Restic& restic) {
   const std::lock_guard lock{mutex_};
-  restic_problem_ = restic.problem();
+  restic_error_ = restic.problem();
 }
 
-Result<std::optional<v1::Transfer>> TransferControl::repeated(const internal::MoverJob& job) {
+Result<std::optional<v1::Transfer>> TransferControl::find_duplicate(const internal::MoverJob& job) {
   const auto record = index_.look_up(key_of(job));
   if (!record) return std::nullopt;
   if (can_start_again(record->transfer())) return std::nullopt;
@@ -55,14 +81,14 @@ Result<std::optional<v1::Transfer>> TransferControl::repeated(const internal::Mo
 }
 
 Status TransferControl::check_restic() const {
-  if (!restic_problem_)
+  if (!restic_error_)
     return fail(Code::kUnavailable, "lvmd is determining the version of restic: try again")
         .because(reason::kResticUnusable);
-  if (restic_problem_->empty()) return {};
-  return fail(Code::kFailedPrecondition, "{}", *restic_problem_).because(reason::kResticUnusable);
+  if (restic_error_->empty()) return {};
+  return fail(Code::kFailedPrecondition, "{}", *restic_error_).because(reason::kResticUnusable);
 }
 
-std::size_t TransferControl::running_with_starts() const {
+std::size_t TransferControl::count_running_or_starting() const {
   auto keys = index_.running();
   for (const auto& [key, start] : starts_) keys.insert(key);
   return keys.size();
@@ -81,14 +107,14 @@ void TransferControl::begin(internal::MoverJob job, Callback done) {
       }
       answer = std::unexpected(differs(key));
       // An identical start may have ended since the caller checked.
-    } else if (auto known = repeated(job); !known || *known) {
+    } else if (auto known = find_duplicate(job); !known || *known) {
       answer = known ? TransferResult{std::move(**known)} : std::unexpected(known.error());
     } else if (auto usable = check_restic(); !usable) {
       answer = std::unexpected(usable.error());
-    } else if (running_with_starts() >= max_running_) {
+    } else if (count_running_or_starting() >= max_running_) {
       answer = fail(Code::kResourceExhausted,
-                    "{} transfers are running, which is the limit transfers.max-running of "
-                    "lvmd.yaml: try again when one has ended",
+                    "{} transfers are running, which is the limit (transfers.max-running in "
+                    "lvmd.yaml): try again when one has ended",
                     max_running_)
                    .because(reason::kTooManyTransfers)
                    .with(key::kLimit, max_running_);
@@ -98,14 +124,14 @@ void TransferControl::begin(internal::MoverJob job, Callback done) {
   }
   if (answer) {
     ipc::wipe(*job.mutable_credentials());
-    // With an answer, `done` was not moved.
+    // `done` was not moved on this path.
     return done(*answer);  // NOLINT(bugprone-use-after-move)
   }
   if (job.operation() != v1::OPERATION_RESTORE) return send_start(job);
   auto kept = std::make_shared<SecretJob>(std::move(job));
-  marks_.begin(**kept, [this, key, kept](const Result<internal::RestoreMark>& mark) {
+  restore_tags_.begin(**kept, [this, key, kept](const Result<internal::RestoreMark>& mark) {
     failpoint("server.marked");
-    if (!mark) return started(key, std::unexpected(mark.error()));
+    if (!mark) return finish_start(key, std::unexpected(mark.error()));
     (*kept)->set_mark(*mark);
     send_start(**kept);
   });
@@ -115,7 +141,8 @@ void TransferControl::send_start(internal::MoverJob& job) {
   const TransferKey key = key_of(job);
   internal::TransferRequest request;
   request.mutable_start()->Swap(&job);
-  link_.request(std::move(request), [this, key](const Status& result) { started(key, result); });
+  link_.request(std::move(request),
+                [this, key](const Status& result) { finish_start(key, result); });
 }
 
 TransferControl::TransferResult TransferControl::result_of(const TransferKey& key,
@@ -126,9 +153,8 @@ TransferControl::TransferResult TransferControl::result_of(const TransferKey& ke
   return record->transfer();
 }
 
-void TransferControl::started(const TransferKey& key, const Status& result) {
-  // Before the start is erased: a transfer must be in starts_ or in the index whenever transfers
-  // are counted.
+void TransferControl::finish_start(const TransferKey& key, const Status& result) {
+  // Updates the index before erasing the start, so that the transfer is always counted.
   const TransferResult outcome = result_of(key, result);
   std::vector<Callback> waiters;
   {

@@ -13,10 +13,9 @@
 #include <ranges>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
-#include "lvmd/transfers/record/interruption.hpp"
-#include "lvmd/transfers/record/liveness.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/transfers/record/record.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
 
 namespace lvmd::transfers {
@@ -48,12 +47,11 @@ internal::TransferRecord completing(internal::TransferRecord record) {
   return record;
 }
 
-UniqueFd watch_folder(const std::filesystem::path& directory) {
+UniqueFd watch_directory(const std::filesystem::path& directory) {
   UniqueFd events{::inotify_init1(IN_CLOEXEC | IN_NONBLOCK)};
   if (events && ::inotify_add_watch(events.get(), directory.c_str(), kWatched) >= 0) return events;
-  log::warning(fmt::format(
-      "lvmd checks the records of transfers every second, because it can't watch them: {}",
-      errno_error(errno, directory.string()).message));
+  log::warning(fmt::format("cannot watch transfer records, polling every second: {}",
+                           errno_error(errno, directory.string()).message));
   return UniqueFd{};
 }
 
@@ -71,13 +69,13 @@ bool is_completing(const v1::Transfer& transfer) {
 }
 
 bool TransferIndex::Entry::is_completing() const {
-  return transfers::is_completing(shown.transfer());
+  return transfers::is_completing(reported.transfer());
 }
 
 TransferIndex::TransferIndex(std::filesystem::path directory, Completion completion)
     : directory_(std::move(directory)),
       completion_(std::move(completion)),
-      events_(watch_folder(directory_)),
+      events_(watch_directory(directory_)),
       stop_(::eventfd(0, EFD_CLOEXEC)) {
   rescan();
   watcher_ = std::thread{[this] { watch(); }};
@@ -92,7 +90,7 @@ std::optional<internal::TransferRecord> TransferIndex::look_up(const TransferKey
   const std::lock_guard lock{mutex_};
   update(key);
   const auto found = entries_.find(key);
-  return found == entries_.end() ? std::nullopt : std::optional{found->second.shown};
+  return found == entries_.end() ? std::nullopt : std::optional{found->second.reported};
 }
 
 std::vector<v1::Transfer> TransferIndex::list() {
@@ -103,7 +101,7 @@ std::vector<v1::Transfer> TransferIndex::list() {
   for (const TransferKey& key : pending) update(key);
   std::vector<v1::Transfer> transfers;
   transfers.reserve(entries_.size());
-  for (const auto& [key, entry] : entries_) transfers.push_back(entry.shown.transfer());
+  for (const auto& [key, entry] : entries_) transfers.push_back(entry.reported.transfer());
   return transfers;
 }
 
@@ -111,13 +109,13 @@ std::set<TransferKey> TransferIndex::running() const {
   const std::lock_guard lock{mutex_};
   std::set<TransferKey> keys;
   for (const auto& [key, entry] : entries_)
-    if (!is_over(entry.shown) && !entry.is_completing()) keys.insert(key);
+    if (!is_over(entry.reported) && !entry.is_completing()) keys.insert(key);
   return keys;
 }
 
 bool TransferIndex::has_running() const {
   const std::lock_guard lock{mutex_};
-  return std::ranges::any_of(entries_, [](const auto& e) { return !is_over(e.second.shown); });
+  return std::ranges::any_of(entries_, [](const auto& e) { return !is_over(e.second.reported); });
 }
 
 void TransferIndex::add(const TransferKey& key, Subscriber& subscriber) {
@@ -125,7 +123,7 @@ void TransferIndex::add(const TransferKey& key, Subscriber& subscriber) {
   if (ended_) return subscriber.end(*ended_);
   if (subscribers_.size() >= server::kMaxSubscribers)
     return subscriber.end(make_error(Code::kResourceExhausted,
-                                     "{} streams of transfers are open, which is the limit: try "
+                                     "{} transfer watches are open, which is the limit: try "
                                      "again later",
                                      subscribers_.size())
                               .because(reason::kTooManyStreams)
@@ -162,24 +160,23 @@ void TransferIndex::update(const TransferKey& key) {
   }
   Entry& entry = entries_[key];
   const bool same = is_same(entry.on_disk, *record);
-  // Once reported, the end stays: its completion time is when it was first seen. The process that
-  // settles the record holds the lock for a moment.
-  if (same && is_over(entry.shown) && !is_over(*record)) return;
+  // Keeps an interruption that was already reported, with its completion time, even though the
+  // process that records the interruption briefly holds the lock.
+  if (same && is_over(entry.reported) && !is_over(*record)) return;
   if (!same) entry.complete = false;
   entry.on_disk = *record;
   if (has_succeeded(record->transfer()) && completion_.is_done) {
-    // Once complete, a restore stays complete: later the volume may be removed, or its group be
-    // unavailable.
+    // A complete restore stays complete, even if its volume or VG later becomes unavailable.
     entry.complete = entry.complete || completion_.is_done(record->transfer());
     if (!entry.complete) record = completing(*std::move(record));
   } else if (!live && !is_over(*record)) {
-    log::notice(fmt::format("the mover of {} has died", describe(key)),
+    log::notice(fmt::format("the mover process for {} has died", describe(key)),
                 {{log::kTransfer, describe(key)}});
-    record = interrupted(*std::move(record), wall_clock());
+    record = as_interrupted(*std::move(record), wall_clock());
   }
-  if (entry.sent != nullptr && is_same(entry.shown, *record)) return;
-  entry.shown = *std::move(record);
-  entry.sent = std::make_shared<const v1::Transfer>(entry.shown.transfer());
+  if (entry.sent != nullptr && is_same(entry.reported, *record)) return;
+  entry.reported = *std::move(record);
+  entry.sent = std::make_shared<const v1::Transfer>(entry.reported.transfer());
   for (const auto& [subscriber, name] : subscribers_)
     if (name == key) subscriber->offer(entry.sent);
 }
@@ -207,7 +204,7 @@ void TransferIndex::check_running() {
   const std::lock_guard lock{mutex_};
   std::vector<TransferKey> keys;
   for (const auto& [key, entry] : entries_)
-    if (!is_over(entry.shown)) keys.push_back(key);
+    if (!is_over(entry.reported)) keys.push_back(key);
   for (const TransferKey& key : keys) update(key);
 }
 
@@ -216,16 +213,16 @@ void TransferIndex::complete_restores() {
   {
     const std::lock_guard lock{mutex_};
     for (const auto& [key, entry] : entries_)
-      if (entry.is_completing()) restores.emplace_back(key, entry.shown.transfer());
+      if (entry.is_completing()) restores.emplace_back(key, entry.reported.transfer());
   }
   for (const auto& [key, restore] : restores)
-    completion_.carry_out(restore, [this, key] {
+    completion_.start_work(restore, [this, key] {
       const std::lock_guard lock{mutex_};
       update(key);
     });
 }
 
-void TransferIndex::take_events() {
+void TransferIndex::drain_events() {
   alignas(inotify_event) std::array<char, 4096> buffer{};
   for (;;) {
     const ssize_t size = ::read(events_.get(), buffer.data(), buffer.size());
@@ -260,7 +257,7 @@ void TransferIndex::watch() {
     if (blind)
       rescan();
     else
-      take_events();
+      drain_events();
     check_running();
     complete_restores();
   }

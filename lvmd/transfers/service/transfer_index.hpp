@@ -1,5 +1,5 @@
-// The transfers of this host, read from the movers' records [P-XFER-2, P-XFER-3]. Never writes
-// records. A new server so has the same transfers as the one before.
+// An in-memory view of this host's transfers (such as backups), read from the record files that the
+// mover processes write [P-XFER-2, P-XFER-3]. It never writes, so a restart loses nothing.
 #pragma once
 
 #include <chrono>
@@ -15,26 +15,26 @@
 #include <vector>
 
 #include "internal/transfer.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/server/broadcast.hpp"
 #include "lvmd/transfers/record/record.hpp"
 
 namespace lvmd::transfers {
 
-// The remaining work for a restore whose mover has succeeded, before the restore is reported as
-// succeeded [P-XFER-23].
+// The work that must follow a successful restore before lvmd reports success: tagging the volume as
+// restored [P-XFER-23].
 struct Completion {
-  // Whether nothing remains. Must return at once: it is called with the index's lock held.
+  // Returns true if no work remains. Must not block, because the index holds its lock.
   std::function<bool(const v1::Transfer&)> is_done;
-  // Starts the remaining work, and calls `ended` when it has ended, with or without success. Called
-  // again every second until is_done() returns true.
-  std::function<void(const v1::Transfer&, std::function<void()> ended)> carry_out;
+  // Starts the remaining work and calls `done` after success or failure. The index calls it again
+  // every second until is_done() returns true.
+  std::function<void(const v1::Transfer&, std::function<void()> done)> start_work;
 };
 
-// Thread-safe. Shows a transfer whose mover has died as FAILED, Interrupted, and a restore that has
-// succeeded as RUNNING until it is complete. Changes arrive by inotify; while a transfer runs, its
-// mover is also checked every second.
+// Reports a transfer whose mover has died as FAILED with reason Interrupted, and a successful
+// restore as RUNNING until its Completion is done. Watches the records with inotify, and checks
+// running movers every second. Thread-safe.
 class TransferIndex {
  public:
   using Subscriber = server::Broadcast<v1::Transfer>::Subscriber;
@@ -45,42 +45,41 @@ class TransferIndex {
   TransferIndex& operator=(const TransferIndex&) = delete;
   ~TransferIndex();
 
-  // The current record on disk, shown as described above. Absent when there is no readable one.
+  // Rereads the record and returns it as reported (see the class comment), or nullopt if unknown.
   [[nodiscard]] std::optional<internal::TransferRecord> look_up(const TransferKey& key);
 
-  // All transfers, sorted by operation and id.
+  // Returns all transfers, sorted by operation and id.
   [[nodiscard]] std::vector<v1::Transfer> list();
-  // The transfers whose mover has not ended.
+  // Returns the transfers whose mover has not ended.
   [[nodiscard]] std::set<TransferKey> running() const;
 
-  // Offers the current transfer before it returns, and then each change. Ends the subscriber with
-  // NotFound when there is none of that name, and with ResourceExhausted above kMaxSubscribers
-  // [P-SOCK-23]. The subscriber must return at once and not call back.
+  // Sends the subscriber the current state before returning, and then every change. Ends the
+  // subscription with NotFound for an unknown transfer, and with ResourceExhausted above
+  // kMaxSubscribers [P-SOCK-23]. The subscriber must not block or call the index.
   void add(const TransferKey& key, Subscriber& subscriber);
-  // No call of the subscriber runs or begins once this has returned. Ignores an unknown subscriber.
+  // After this returns, the subscriber is no longer called. Ignores an unknown subscriber.
   void remove(Subscriber& subscriber);
-  // Ends all subscribers, present and future.
+  // Ends all current and future subscriptions.
   void end(const Error& reason);
 
  private:
   struct Entry {
     internal::TransferRecord on_disk;
-    internal::TransferRecord shown;
+    internal::TransferRecord reported;
     std::shared_ptr<const v1::Transfer> sent;
-    // Set for a succeeded restore for which nothing remains to do.
+    // True for a successful restore with no remaining work.
     bool complete = false;
 
     [[nodiscard]] bool is_completing() const;
   };
 
   void watch();
-  void take_events();
+  void drain_events();
   void rescan();
   void check_running();
-  // Starts the remaining work of restores whose movers have succeeded.
   void complete_restores();
   [[nodiscard]] bool has_running() const;
-  // Reads the record of the key. The caller holds the lock.
+  // Rereads one record. The caller holds the lock.
   void update(const TransferKey& key);
   void forget(const TransferKey& key);
 
@@ -95,11 +94,9 @@ class TransferIndex {
   std::thread watcher_;
 };
 
-// Whether the restore's mover has succeeded but the restore is not complete: RUNNING, with a step
-// that movers don't use.
+// Returns true if a restore's mover has succeeded but its Completion is not done yet.
 [[nodiscard]] bool is_completing(const v1::Transfer& transfer);
 
-// The error for a transfer that does not exist.
 [[nodiscard]] Error transfer_not_found(const TransferKey& key);
 
 }  // namespace lvmd::transfers

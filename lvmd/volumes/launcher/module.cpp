@@ -12,9 +12,9 @@
 #include <system_error>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/run_program.hpp"
-#include "lvmd/base/state_directory.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/run_program.hpp"
+#include "lib/base/state_directory.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/supervisor/sandbox.hpp"
@@ -30,8 +30,8 @@ std::string lvm_path() {
   return "/usr/sbin/lvm";
 }
 
-// Logs LVM's version. lvmd depends on how the library behaves between commands, which no version
-// promises [P-EXT-2].
+// Logs LVM's version. lvmd depends on how liblvm2cmd behaves between commands, which LVM does not
+// guarantee [P-EXT-2].
 bool is_library_tested() {
   constexpr std::string_view kOldest = "2.03.11";
   constexpr std::string_view kNewest = "2.03.31";
@@ -51,14 +51,14 @@ bool is_library_tested() {
     log::info(fmt::format("LVM's version is {}", version));
   else
     log::warning(
-        fmt::format("LVM's version is {}, and lvmd was tested with the library of {} to {}: "
-                    "it runs the lvm program instead, which is slower{}",
+        fmt::format("LVM's version is {}, and lvmd was tested only with liblvm2cmd {} to {}, so it "
+                    "runs the slower lvm binary instead{}",
                     version, kOldest, kNewest, printed ? "" : ". " + printed.error().message));
   return is_tested;
 }
 
-// The volumes with a record in `directory`. Empty when it can't be read: the worker, which must
-// read it too, reports the reason.
+// Returns the volumes that have an intent in `directory`. Ignores errors, because the worker reads
+// the same directory and reports them.
 std::vector<std::string> names_in(const std::filesystem::path& directory) {
   std::vector<std::string> names;
   std::error_code error;
@@ -82,7 +82,7 @@ class SupervisorModule final : public supervisor::Module {
     worker_.set_state_directory(context.state_directory);
     worker_.set_lvm_path(lvm_path());
     std::vector<std::string> prefix = context.config.lvm_command_prefix;
-    if (context.config.is_native() && !is_library_tested()) prefix = {lvm_path()};
+    if (context.config.uses_lvm_library() && !is_library_tested()) prefix = {lvm_path()};
     if (prefix == config::native_command_prefix()) {
       log::info("LVM commands run through liblvm2cmd");
     } else {
@@ -148,8 +148,8 @@ class SupervisorModule final : public supervisor::Module {
                                  frame.mutable_worker()->set_volume_group(volume_group);
                                  return frame;
                                },
-                           .is_configured = true,
-                           .finishes = volume_group};
+                           .accepts_reloads = true,
+                           .shutdown_label = volume_group};
     process.attached.mutable_worker_attached()->set_volume_group(volume_group);
     return process;
   }

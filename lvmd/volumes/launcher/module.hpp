@@ -1,4 +1,5 @@
-// The supervisor's module for the observers and workers of the volume groups.
+// A module of the supervisor, lvmd's parent process. It starts two processes for each volume group:
+// lvmd-observer, which monitors it, and lvmd-worker, which changes it.
 #pragma once
 
 #include <memory>
@@ -7,7 +8,7 @@
 
 namespace lvmd::volumes {
 
-// An Error names the missing program or folder. `host` must outlive the module.
+// Returns an error if one of the two binaries cannot be opened. `host` must outlive the module.
 [[nodiscard]] Result<std::unique_ptr<supervisor::Module>> make_supervisor_module(
     const supervisor::ModuleContext& context, supervisor::Host& host);
 

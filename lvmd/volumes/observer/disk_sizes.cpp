@@ -8,7 +8,7 @@
 #include <system_error>
 #include <utility>
 
-#include "lvmd/base/parse_number.hpp"
+#include "lib/base/parse_number.hpp"
 
 namespace lvmd::volumes::observer {
 namespace {

@@ -1,5 +1,5 @@
-// Distinguishes a disk that has appeared or disappeared from a disk that was written to. The kernel
-// reports all of them as a change.
+// Tells whether a disk has appeared, disappeared or only been written to. The kernel can send the
+// same "change" uevent for all three.
 #pragma once
 
 #include <sys/types.h>
@@ -10,8 +10,8 @@
 
 namespace lvmd::volumes::observer {
 
-// The sizes of block devices that can be PVs, without LVM volumes. Reads only sysfs, so it never
-// waits for a disk. One thread.
+// Tracks the sizes of all block devices except LVs. Reads only sysfs, so it never waits for a disk.
+// Not thread-safe.
 class DiskSizes {
  public:
   enum class Change { kNone, kAppeared, kGone };
@@ -19,13 +19,13 @@ class DiskSizes {
   // Reads the sizes of all current disks.
   explicit DiskSizes(std::filesystem::path sysfs = "/sys");
 
-  // The change of the disk since the last call, or the constructor. A disk with a different size
-  // has appeared: the same device number can be a different disk now, for example a loop device.
+  // Returns how the disk has changed since it was last read. A new size counts as kAppeared,
+  // because the device number may now belong to a different disk, for example a loop device.
   [[nodiscard]] Change update(dev_t device);
 
  private:
   std::filesystem::path sysfs_;
-  // In sectors; without disks of size 0.
+  // Sizes in sectors. Disks of size 0 are omitted.
   std::map<dev_t, std::uint64_t> sizes_;
 };
 

@@ -7,8 +7,8 @@
 #include <csignal>
 #include <thread>
 
-#include "lvmd/metadata/reading.hpp"
-#include "lvmd/state/device_stack.hpp"
+#include "lvmd/lvm/metadata/reading.hpp"
+#include "lvmd/lvm/state/device_stack.hpp"
 
 namespace lvmd::volumes::observer {
 namespace {
@@ -20,10 +20,11 @@ constexpr auto kPause = 2ms;
 
 [[noreturn]] void search_and_exit(const std::string& path, const std::string& volume_group) {
   using Owner = state::DeviceStack::Owner;
-  const Owner owner = state::DeviceStack{}.owner_of(state::directory_of(state::number_at(path)));
+  const Owner owner =
+      state::DeviceStack{}.owner_of(state::directory_of(state::device_number_of(path)));
   if (owner != Owner::kHost) ::_exit(owner == Owner::kTenant ? kNotThere : 0);
   const std::array paths{path};
-  const metadata::Reading reading =
+  const metadata::MetadataTexts reading =
       metadata::read_texts(metadata::scan_devices(paths), volume_group);
   // A device that cannot be read may belong to the group.
   ::_exit(reading.texts.empty() && reading.problems.empty() ? kNotThere : 0);
@@ -38,12 +39,12 @@ void GroupSearch::reap() {
   });
 }
 
-bool GroupSearch::may_be_on(const std::string& path) {
+bool GroupSearch::may_have_metadata(const std::string& path) {
   reap();
   const pid_t pid = ::fork();
   if (pid < 0) return true;
   if (pid == 0) search_and_exit(path, volume_group_);
-  const auto deadline = std::chrono::steady_clock::now() + kLimit;
+  const auto deadline = std::chrono::steady_clock::now() + kTimeout;
   for (;;) {
     int status = 0;
     if (::waitpid(pid, &status, WNOHANG) == pid)

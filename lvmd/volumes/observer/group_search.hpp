@@ -1,5 +1,4 @@
-// Searches a device for metadata of a volume group, in a child process, because the device may
-// hang.
+// Searches a device for a volume group's metadata. Uses a child process, because reads may hang.
 #pragma once
 
 #include <sys/types.h>
@@ -10,21 +9,23 @@
 
 namespace lvmd::volumes::observer {
 
-// One thread.
+// Not thread-safe.
 class GroupSearch {
  public:
   explicit GroupSearch(std::string volume_group) : volume_group_(std::move(volume_group)) {}
 
-  // True if the device has metadata of the group, or cannot be read within kLimit. Blocks for at
-  // most kLimit. Reads only devices of the host: false for a tenant's, true if LVM's tags decide.
-  static constexpr std::chrono::milliseconds kLimit{500};
-  [[nodiscard]] bool may_be_on(const std::string& path);
+  static constexpr std::chrono::milliseconds kTimeout{500};
+  // Returns true if the device has the metadata or cannot be read within kTimeout. A workload
+  // controls the contents of its volume, so a device on top of such a volume is not read and
+  // returns false. A device on top of an LV with an unknown owner is not read either, and returns
+  // true.
+  [[nodiscard]] bool may_have_metadata(const std::string& path);
 
  private:
   void reap();
 
   std::string volume_group_;
-  // Killed processes that hang in the kernel until their read ends.
+  // Child processes that were killed but are still blocked in a read.
   std::vector<pid_t> hanging_;
 };
 

@@ -12,12 +12,12 @@
 #include <utility>
 
 #include "internal/worker.pb.h"
-#include "lvmd/base/heap.hpp"
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/state_directory.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/state_directory.hpp"
+#include "lib/base/this_process.hpp"
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/metadata/device_file.hpp"
-#include "lvmd/state/pool_monitoring.hpp"
+#include "lvmd/lvm/metadata/device_scan.hpp"
+#include "lvmd/lvm/state/pool_monitoring.hpp"
 
 namespace lvmd::volumes::observer {
 namespace {
@@ -25,19 +25,17 @@ namespace {
 using std::chrono_literals::operator""s;
 using std::chrono_literals::operator""ms;
 
-// A hanging disk, thin usage and failures cause no event. So each PV, pool and RAID volume is
-// checked at this interval.
+// A hanging disk, thin pool usage and RAID failures cause no event, so they are polled.
 constexpr auto kCheckInterval = 5s;
-// After this time a disk that has not answered counts as hung: with the interval, after 13 s.
+// A disk counts as hung after this timeout, so a hang is detected within 13 s.
 constexpr std::chrono::seconds kDiskLimit{8};
-// The query of LVM and its report have their own limits, to which these add a margin.
-constexpr std::chrono::seconds kQueryLimit{state::kDiscoveryLimit + 2s};
-constexpr std::chrono::seconds kLvmLimit{state::kReportLimit + 2s};
+// Discovery and `lvm fullreport` have their own timeouts. These constants add a margin.
+constexpr std::chrono::seconds kQueryLimit{state::kDiscoveryTimeout + 2s};
+constexpr std::chrono::seconds kLvmLimit{state::kReportTimeout + 2s};
 // The smallest read that every disk accepts with O_DIRECT.
 constexpr std::size_t kProbeSize = 4096;
 
-// LVM volumes appear and disappear often, and are no PVs. The event of a removed volume has no dm
-// uuid.
+// LVs appear and disappear often, and are not PVs. A remove event has no device-mapper UUID.
 bool is_volume(const devmapper::BlockEvent& event) {
   return event.dm_uuid.starts_with("LVM-") ||
          (event.action == "remove" && event.is_device_mapper());
@@ -45,12 +43,12 @@ bool is_volume(const devmapper::BlockEvent& event) {
 
 }  // namespace
 
-class ObserverLoop::Step {
+class ObserverLoop::StepGuard {
  public:
-  Step(ObserverLoop& loop, const std::string& what, std::chrono::seconds limit) : loop_(loop) {
+  StepGuard(ObserverLoop& loop, const std::string& what, std::chrono::seconds limit) : loop_(loop) {
     begin(what, limit);
   }
-  ~Step() {
+  ~StepGuard() {
     internal::ObserverEvent event;
     event.mutable_idle();
     loop_.send_to_server(event);
@@ -59,10 +57,10 @@ class ObserverLoop::Step {
     idle.mutable_idle();
     loop_.send_to_supervisor(idle);
   }
-  Step(const Step&) = delete;
-  Step& operator=(const Step&) = delete;
+  StepGuard(const StepGuard&) = delete;
+  StepGuard& operator=(const StepGuard&) = delete;
 
-  // The step continues with other work.
+  // Reports a new phase of the step.
   void begin(const std::string& what, std::chrono::seconds limit) {
     internal::ObserverEvent event;
     event.mutable_busy()->set_command(what);
@@ -78,7 +76,7 @@ class ObserverLoop::Step {
 
  private:
   ObserverLoop& loop_;
-  // The step may take longer than the supervisor's limit for an answer to a ping.
+  // True if the step may take longer than the supervisor's ping timeout.
   bool is_slow_ = false;
 };
 
@@ -90,7 +88,7 @@ ObserverLoop::ObserverLoop(const internal::ObserverSetup& setup, ipc::Channel co
       uevents_(std::move(uevents)),
       pv_watch_(std::move(pv_watch)),
       lvm_(state::lvm_program(setup)),
-      discovery_(setup.volume_group(), lvm_, uuid_record(kStateDirectory, setup.volume_group())),
+      discovery_(setup.volume_group(), lvm_, vg_uuid_file(kStateDirectory, setup.volume_group())),
       observation_(setup.volume_group(), setup.lvm_path()),
       search_(setup.volume_group()),
       last_check_(Clock::now()) {}
@@ -130,7 +128,8 @@ void ObserverLoop::on_control() {
   }
   const auto& message = (*frame)->message;
   if (!message.has_ping()) {
-    log::warning(fmt::format("dropped control frame {}", static_cast<int>(message.frame_case())));
+    log::warning(fmt::format("ignored an unexpected message of type {} from the supervisor",
+                             static_cast<int>(message.frame_case())));
     return;
   }
   internal::ChildEvent event;
@@ -145,7 +144,7 @@ void ObserverLoop::on_server() {
   else if ((*frame)->message.has_change_begun())
     observation_.postpone(Clock::now());
   else
-    log::warning("dropped an unknown request of the server");
+    log::warning("dropped an unknown request from the server");
 }
 
 void ObserverLoop::on_pv_written() {
@@ -160,7 +159,7 @@ void ObserverLoop::on_pv_written() {
   if (!changed) return observation_.request_discovery(Clock::now());
   for (const std::string& device : changed->gone) candidates_.erase(device);
   for (const std::string& device : changed->paths)
-    if (candidates_.contains(device) && search_.may_be_on(device))
+    if (candidates_.contains(device) && search_.may_have_metadata(device))
       return observation_.request_discovery(Clock::now());
 }
 
@@ -168,15 +167,15 @@ void ObserverLoop::on_uevents() {
   const auto now = Clock::now();
   const auto drained = uevents_.drain();
   if (!drained) log::warning(fmt::format("cannot read uevents: {}", drained.error().message));
-  // Before is_about_devices() reads the devices, so that a later write is not lost.
+  // Before affects_devices() reads the devices, so that a later write is not lost.
   if (drained && observation_.is_absent()) watch_candidates(drained->events);
   if (!drained || drained->lost ||
-      std::ranges::any_of(drained->events, [this](const auto& e) { return is_about_devices(e); }))
+      std::ranges::any_of(drained->events, [this](const auto& e) { return affects_devices(e); }))
     observation_.mark_devices_changed(now);
   if (drained)
     for (const devmapper::BlockEvent& event : drained->events)
       // No short circuit: DiskSizes must record every event's disk.
-      if (is_about_duplicates(event)) observation_.request_discovery(now);
+      if (affects_duplicates(event)) observation_.request_discovery(now);
   const std::string prefix = "LVM-" + observation_.id();
   const auto concerns = [&](const devmapper::BlockEvent& event) {
     // The event of a removed device has no dm uuid, so its number identifies it. A PV's device may
@@ -190,23 +189,23 @@ void ObserverLoop::on_uevents() {
     observation_.mark_changed(now);
 }
 
-bool ObserverLoop::is_about_devices(const devmapper::BlockEvent& event) {
+bool ObserverLoop::affects_devices(const devmapper::BlockEvent& event) {
   if (is_volume(event)) return false;
   // Each change of any group also causes events of its PVs. So for an absent group, LVM is queried
   // only if the device may have the group's metadata.
   return event.action == "remove" || !observation_.is_absent() ||
-         search_.may_be_on("/dev/" + event.devname);
+         search_.may_have_metadata("/dev/" + event.devname);
 }
 
-bool ObserverLoop::is_about_duplicates(const devmapper::BlockEvent& event) {
+bool ObserverLoop::affects_duplicates(const devmapper::BlockEvent& event) {
   const dev_t device = makedev(event.major, event.minor);
   switch (disk_sizes_.update(device)) {
     case DiskSizes::Change::kAppeared:
       return !observation_.is_absent() && !observation_.has_device(device) &&
-             search_.may_be_on("/dev/" + event.devname);
+             search_.may_have_metadata("/dev/" + event.devname);
     case DiskSizes::Change::kGone:
-      // Not for a group that never existed: otherwise the end of every loop device causes a query.
-      return observation_.exists_unread();
+      // Ignore a VG that never existed. Otherwise every detached loop device would cause a query.
+      return observation_.exists_but_unreadable();
     case DiskSizes::Change::kNone:
       break;
   }
@@ -227,8 +226,8 @@ void ObserverLoop::work() {
     const RedundancyQuery redundancy = [this](std::string_view vg_id, std::string_view lv_id) {
       return device_mapper_.redundancy(vg_id, lv_id);
     };
-    if (observation_.changes_silently()) {
-      const Step step{
+    if (observation_.needs_polling()) {
+      const StepGuard step{
           *this,
           fmt::format("read the status of thin pools and RAID volumes of {}", observation_.name()),
           kDiskLimit};
@@ -237,15 +236,15 @@ void ObserverLoop::work() {
   }
   if (observation_.due() && *observation_.due() <= now) {
     auto news = [&] {
-      Step step{*this, fmt::format("read volume group {}", observation_.name()), kDiskLimit};
+      StepGuard step{*this, fmt::format("read volume group {}", observation_.name()), kDiskLimit};
       return observation_.read(now, [&] {
         step.begin(fmt::format("lvm fullreport {}", observation_.name()), kLvmLimit);
       });
     }();
     if (news) push(std::move(*news));
-    trim_due_ = now + kRestBeforeTrim;
+    trim_due_ = now + kIdleBeforeTrim;
   }
-  // After the state, because a client may wait for it.
+  // This runs after the state is sent, because a client may be waiting for the state.
   if (observation_.monitoring_due() && *observation_.monitoring_due() <= now) query_monitoring();
   if (trim_due_ && *trim_due_ <= now) {
     trim_due_.reset();
@@ -256,8 +255,8 @@ void ObserverLoop::work() {
 void ObserverLoop::discover() {
   observation_.discovery_begun(Clock::now());
   auto access = [this] {
-    const Step step{*this, fmt::format("vgs {}", observation_.name()), kQueryLimit};
-    return discovery_.ask();
+    const StepGuard step{*this, fmt::format("vgs {}", observation_.name()), kQueryLimit};
+    return discovery_.query();
   }();
   observation_.set_access(std::move(access), Clock::now());
   const auto& former = observation_.former_devices();
@@ -275,7 +274,7 @@ void ObserverLoop::query_monitoring() {
     return;
   }
   const auto pools = [this] {
-    const Step step{*this, fmt::format("lvs {}", observation_.name()), kDiskLimit};
+    const StepGuard step{*this, fmt::format("lvs {}", observation_.name()), kDiskLimit};
     return state::unmonitored_pools(lvm_, observation_.name(), observation_.devices());
   }();
   observation_.set_unmonitored(pools, Clock::now());
@@ -284,7 +283,7 @@ void ObserverLoop::query_monitoring() {
 void ObserverLoop::probe() {
   std::vector<std::string> unreadable;
   for (const std::string& path : observation_.devices()) {
-    const Step step{*this, fmt::format("read {}", path), kDiskLimit};
+    const StepGuard step{*this, fmt::format("read {}", path), kDiskLimit};
     const auto device = metadata::DeviceFile::open(path);
     const auto bytes =
         device ? device->read(0, kProbeSize) : Result<std::string>{std::unexpected(device.error())};

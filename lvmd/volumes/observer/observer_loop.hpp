@@ -1,14 +1,10 @@
-// The observer's loop: receives events of one volume group and sends states. The events are
-// inotify's, after a PV was closed after writing, and uevents of device-mapper devices. Thin usage,
-// the condition of a pool, redundancy and a disk that hangs cause no event. So every 5 s the loop
-// also reads the start of each PV (P-STATE-8) and checks the status of each thin pool, RAID volume
-// and mirror. If a status differs, it reads the whole group.
+// The main loop of lvmd-observer, the process that monitors one volume group (VG) and sends its
+// state to lvmd-server. The loop reads the VG after a write to a PV (inotify) or a device-mapper
+// uevent. Some changes cause no event, so every 5 s it also reads the start of each PV (P-STATE-8)
+// and polls the status of thin pools, RAID volumes and mirrors.
 //
-// Only the observer verifies all copies of the metadata, and only the observer queries which pools
-// dmeventd monitors. The worker must be fast.
-//
-// The loop reports every step that waits for a disk or for LVM to the server before the step
-// begins: afterwards a hanging observer could not report it.
+// Before each step that waits for a disk or for LVM, the loop reports the step to the server. The
+// server can then name the step if the observer hangs.
 #pragma once
 
 #include <chrono>
@@ -19,14 +15,14 @@
 #include <vector>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/devmapper/device_mapper.hpp"
-#include "lvmd/devmapper/pv_watch.hpp"
-#include "lvmd/devmapper/uevent_listener.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/state_stream.hpp"
-#include "lvmd/state/vg_discovery.hpp"
+#include "lvmd/lvm/devmapper/device_mapper.hpp"
+#include "lvmd/lvm/devmapper/pv_watch.hpp"
+#include "lvmd/lvm/devmapper/uevent_listener.hpp"
+#include "lvmd/lvm/state/vg_discovery.hpp"
 #include "lvmd/volumes/observer/disk_sizes.hpp"
 #include "lvmd/volumes/observer/group_search.hpp"
 #include "lvmd/volumes/observer/observation.hpp"
@@ -38,8 +34,8 @@ class ObserverLoop {
   ObserverLoop(const internal::ObserverSetup& setup, ipc::Channel control, ipc::Channel server,
                devmapper::UeventListener uevents, devmapper::PvWatch pv_watch);
 
-  // Runs until the supervisor or the server closes its channel. An Error if the first message
-  // cannot be sent or poll(2) fails. Call once.
+  // Runs until the supervisor or the server closes its channel. Returns an error if the first
+  // message cannot be sent or poll(2) fails. Call it only once.
   [[nodiscard]] Status run();
 
  private:
@@ -48,14 +44,13 @@ class ObserverLoop {
   void on_server();
   void on_pv_written();
   void on_uevents();
-  // True if LVM may answer a query for the group differently after this event.
-  [[nodiscard]] bool is_about_devices(const devmapper::BlockEvent& event);
-  // True if the device may have become, or may no longer be, a duplicate of a PV.
-  [[nodiscard]] bool is_about_duplicates(const devmapper::BlockEvent& event);
-  // Does everything that is due, and sends a new state.
+  // Returns true if the event may change which devices LVM finds for the VG.
+  [[nodiscard]] bool affects_devices(const devmapper::BlockEvent& event);
+  // Returns true if the device may have become, or may no longer be, a duplicate of a PV.
+  [[nodiscard]] bool affects_duplicates(const devmapper::BlockEvent& event);
+  // Runs all work that is due, and sends the state if it has changed.
   void work();
   void discover();
-  // Queries which pools dmeventd monitors.
   void query_monitoring();
   // Reads the first 4 KiB of each PV.
   void probe();
@@ -64,14 +59,13 @@ class ObserverLoop {
   void watch_devices();
   [[nodiscard]] int timeout() const;
 
-  // Reports a step to the server for its lifetime, and a slow one to the supervisor too.
-  class Step;
+  // Reports a step to the server while the guard exists. Also reports slow steps to the supervisor.
+  class StepGuard;
   void send_to_server(const internal::ObserverEvent& event);
   void send_to_supervisor(const internal::ChildEvent& event);
 
   ipc::Channel control_;
   ipc::Channel server_;
-  // Of server_.
   ipc::StateWriter states_;
   devmapper::UeventListener uevents_;
   devmapper::PvWatch pv_watch_;
@@ -79,15 +73,15 @@ class ObserverLoop {
   state::VgDiscovery discovery_;
   Observation observation_;
   GroupSearch search_;
-  // While the group is absent: its former devices, and each device that has had an event. The
-  // observer watches them itself, because udevd loses writes to a device while it handles an event
-  // of the device.
+  // The devices to watch while the VG is absent: its former PVs and each device that had a uevent.
+  // uevents are not enough, because udevd misses writes to a device while it handles its event.
   std::set<std::string> candidates_;
   DiskSizes disk_sizes_;
   devmapper::DeviceMapper device_mapper_;
   Clock::time_point last_check_;
   // PVs that the last probe() could not read.
   std::vector<std::string> unreadable_;
+  // When to return free heap memory to the kernel.
   std::optional<Clock::time_point> trim_due_;
   bool stopping_ = false;
 };

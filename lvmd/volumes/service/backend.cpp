@@ -5,32 +5,69 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <iterator>
 #include <ranges>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/this_process.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/this_process.hpp"
 #include "lvmd/volumes/service/responses.hpp"
 #include "lvmd/volumes/service/state_metrics.hpp"
-#include "lvmd/volumes/service/volumes_without_class.hpp"
-#include "lvmd/volumes/service/watch_changes.hpp"
 
 namespace lvmd::volumes {
+namespace {
+
+constexpr double kStep = 0.1;
+// 10.3 − 10.2 is a little less than 0.1 in binary.
+constexpr double kRounding = 1e-9;
+
+bool is_step(double sent, double newer, std::optional<double> high_water) {
+  if (std::abs(newer - sent) >= kStep - kRounding) return true;
+  return high_water && (sent >= *high_water) != (newer >= *high_water);
+}
+
+// Resets each percentage in `newer` to its value in `sent` if the difference is insignificant.
+void keep_small_changes(const model::ClassCatalog& catalog, const proto::WatchItem& sent,
+                        proto::WatchItem& newer) {
+  if (!sent.has_thin_pool() || !newer.has_thin_pool()) return;
+  const model::DeviceClass* const device_class = catalog.find_device_class(newer.device_class());
+  if (device_class == nullptr || !device_class->thin_pool) return;
+  const model::ThinPoolTarget& pool = *device_class->thin_pool;
+  const proto::ThinPoolItem& before = sent.thin_pool();
+  proto::ThinPoolItem& after = *newer.mutable_thin_pool();
+  if (!is_step(before.data_percent(), after.data_percent(), pool.data_high_water_percent))
+    after.set_data_percent(before.data_percent());
+  if (!is_step(before.metadata_percent(), after.metadata_percent(),
+               pool.metadata_high_water_percent))
+    after.set_metadata_percent(before.metadata_percent());
+}
+
+}  // namespace
+
+bool is_significant_change(const model::ClassCatalog& catalog, const proto::WatchResponse& sent,
+                           const proto::WatchResponse& newer) {
+  proto::WatchResponse compared = newer;
+  const int items = std::min(sent.items_size(), compared.items_size());
+  for (int i = 0; i < items; ++i)
+    if (sent.items(i).device_class() == compared.items(i).device_class())
+      keep_small_changes(catalog, sent.items(i), *compared.mutable_items(i));
+  return compared.SerializeAsString() != sent.SerializeAsString();
+}
 
 Backend::Backend(model::ClassCatalog catalog, const std::vector<std::string>& volume_groups,
                  server::Metrics& metrics)
     : metrics_(metrics),
       read_model_(volume_groups),
       health_(read_model_,
-              {.worker_runs = [this](std::string_view name) { return is_attached(name); },
-               .observer_runs =
+              {.worker_connected = [this](std::string_view name) { return is_attached(name); },
+               .observer_connected =
                    [this](std::string_view name) {
                      const auto found = observer(name);
                      return found != nullptr && found->is_attached();
                    },
                .observer_step = [this](std::string_view name) { return observer_step(name); },
-               .worker_step = [this](std::string_view name) -> std::optional<Step> {
+               .worker_step = [this](std::string_view name) -> std::optional<RunningStep> {
                  const auto found = worker(name);
                  return found == nullptr ? std::nullopt : found->step();
                },
@@ -97,7 +134,7 @@ Status Backend::attach_observer(std::string_view volume_group, ipc::Channel chan
   return {};
 }
 
-// Not const: the change concerns the backend.
+// Not const, because it changes the state of the backend.
 // NOLINTNEXTLINE(readability-make-member-function-const)
 Status Backend::attach_worker(std::string_view volume_group, ipc::Channel channel) {
   const auto found = worker(volume_group);
@@ -116,7 +153,7 @@ void Backend::reconfigure(model::ClassCatalog catalog,
   auto next = std::make_shared<const model::ClassCatalog>(std::move(catalog));
   for (const std::string& name : std::views::keys(workers_))
     if (gone(name)) log_removed_group(name);
-  // Before the catalog changes: the read model must contain the groups of the new catalog.
+  // The read model must know the new VGs before the catalog refers to them.
   read_model_.set_volume_groups(volume_groups);
   {
     const std::lock_guard lock{configuration_mutex_};
@@ -166,7 +203,7 @@ std::shared_ptr<ObserverClient> Backend::observer(std::string_view volume_group)
   return found == observers_.end() ? nullptr : found->second;
 }
 
-std::optional<Step> Backend::observer_step(std::string_view volume_group) const {
+std::optional<RunningStep> Backend::observer_step(std::string_view volume_group) const {
   const auto found = observer(volume_group);
   return found == nullptr ? std::nullopt : found->step();
 }
@@ -211,16 +248,14 @@ void Backend::stop_waiting() {
 
 void Backend::changed() {
   {
-    // Taking the lock ensures that the waiter does not miss a change between its check and its
-    // wait.
+    // The lock ensures that open() does not miss a change between its check and its wait.
     const std::lock_guard lock{change_mutex_};
   }
   change_.notify_all();
   trigger_recovery();
   if (!open_) return;
-  // The catalog is read under the feed's lock, so that the message sent last is made with the
-  // newest catalog.
-  watch_feed_.publish([this] { return watch_message(*catalog(), read_model_); },
+  // The catalog is read under the broadcast's lock, so that the last message uses the newest one.
+  watch_feed_.publish([this] { return watch_response(*catalog(), read_model_); },
                       [this](const proto::WatchResponse& sent, const proto::WatchResponse& newer) {
                         return is_significant_change(*catalog(), sent, newer);
                       });
@@ -253,9 +288,9 @@ void Backend::step_begun() {
 
 std::optional<MonotonicTime> Backend::next_stuck_at(MonotonicTime now) const {
   std::optional<MonotonicTime> next;
-  const auto consider = [&](const std::optional<Step>& step) {
+  const auto consider = [&](const std::optional<RunningStep>& step) {
     if (!step) return;
-    // Health reports a step without a limit after kStuckAfter.
+    // The health check reports a step without a timeout after kStuckAfter.
     const auto at = step->stuck_at().value_or(
         MonotonicTime{step->since.nanoseconds + std::chrono::nanoseconds{kStuckAfter}.count()});
     if (at > now && (!next || at < *next)) next = at;

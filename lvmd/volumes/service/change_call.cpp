@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
-#include "lvmd/server/rpc_edge.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/server/rpc.hpp"
 
 namespace lvmd::volumes {
 
@@ -18,14 +18,14 @@ server::UnaryReactor* submit_change(Backend& backend, server::Host& host, server
   std::string what = fmt::format("{} {}/{}", method, change.volume_group, change.volume);
   const auto worker = backend.worker(change.volume_group);
   if (worker == nullptr)
-    return answer(
+    return respond(
         context, record,
         fail(Code::kUnavailable,
              "volume group {} was removed from the configuration during the call: try again",
              change.volume_group)
             .because(reason::kReloaded)
             .with(key::kVg, change.volume_group));
-  if (auto begun = host.begin_call(); !begun) return answer(context, record, begun);
+  if (auto begun = host.begin_call(); !begun) return respond(context, record, begun);
   auto* const call = new ChangeCall{std::move(record), std::move(fill), host.calls()};
   worker->submit(std::move(change.request), std::move(what), call->completion());
   return call;

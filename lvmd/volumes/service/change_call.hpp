@@ -1,4 +1,4 @@
-// Calls that a worker answers.
+// Forwards an RPC that changes a volume to the worker, the process that runs the LVM commands.
 #pragma once
 
 #include <string_view>
@@ -11,16 +11,17 @@
 
 namespace lvmd::volumes {
 
-// Its result is the volume; absent after a removal.
-using ChangeCall = server::PendingCall<ChangeOutcome::value_type>;
+// The call's result is the changed volume, or nullopt after a removal.
+using ChangeCall = server::PendingCall<ChangeResult::value_type>;
 
 [[nodiscard]] inline model::Caller caller_of(const server::CallRecord& record) {
   return record.is_from_root() ? model::Caller::kRoot : model::Caller::kUnprivileged;
 }
 
-// Sends the change to the worker of its volume group, and answers the call with the result.
-// Unavailable when the group was removed from the configuration meanwhile, or lvmd stops. `method`
-// is the RPC's name. Thread-safe.
+// Queues the change for the worker of its volume group, and completes the call with the result.
+// Fails with Unavailable if a reload has removed the volume group or lvmd is shutting down.
+// `method` is the name of the RPC, `record` is its entry for the log and the metrics, and `fill`
+// builds the response from the result. Thread-safe.
 [[nodiscard]] server::UnaryReactor* submit_change(Backend& backend, server::Host& host,
                                                   server::Context& context,
                                                   server::CallRecord record,

@@ -1,4 +1,5 @@
-// The step that a worker or an observer has announced, and when it counts as stuck.
+// Tracks what the worker or observer process of a volume group is busy with. Before a step that can
+// block, such as an LVM command or a disk read, the process reports the step to the server.
 #pragma once
 
 #include <chrono>
@@ -8,19 +9,19 @@
 #include <utility>
 
 #include "internal/worker.pb.h"
-#include "lvmd/base/clock.hpp"
+#include "lib/base/clock.hpp"
 
 namespace lvmd::volumes {
 
-// A group whose command runs for longer accepts no changes, and health reports the command
-// [P-STATE-4].
+// While a command runs longer than this, its volume group rejects changes, and the health check
+// names the command [P-STATE-4].
 inline constexpr std::chrono::seconds kStuckAfter{10};
 
-struct Step {
-  // "lvcreate vg0/pvc-1", "read /dev/sdb".
+struct RunningStep {
+  // For example, "lvcreate vg0/pvc-1" or "read /dev/sdb".
   std::string what;
   MonotonicTime since;
-  // If the step takes longer, the volume group does not serve. Absent: no limit.
+  // An optional timeout, after which the step counts as stuck and the volume group is NOT_SERVING.
   std::optional<std::chrono::seconds> limit;
 
   [[nodiscard]] std::optional<MonotonicTime> stuck_at() const {
@@ -38,22 +39,22 @@ class CurrentStep {
  public:
   void begin(const internal::WorkerBusy& busy) {
     const std::lock_guard lock{mutex_};
-    step_ = Step{.what = busy.command(), .since = {busy.since()}, .limit = std::nullopt};
+    step_ = RunningStep{.what = busy.command(), .since = {busy.since()}, .limit = std::nullopt};
     if (busy.limit_seconds() != 0) step_->limit = std::chrono::seconds{busy.limit_seconds()};
   }
-  // Returns the step that ends; absent when none was announced.
-  std::optional<Step> end() {
+  // Clears the current step and returns it, if there was one.
+  std::optional<RunningStep> end() {
     const std::lock_guard lock{mutex_};
     return std::exchange(step_, std::nullopt);
   }
-  [[nodiscard]] std::optional<Step> current() const {
+  [[nodiscard]] std::optional<RunningStep> current() const {
     const std::lock_guard lock{mutex_};
     return step_;
   }
 
  private:
   mutable std::mutex mutex_;
-  std::optional<Step> step_;
+  std::optional<RunningStep> step_;
 };
 
 }  // namespace lvmd::volumes

@@ -1,18 +1,66 @@
 #include "lvmd/volumes/service/lv_service.hpp"
 
 #include <cstdint>
+#include <iterator>
+#include <optional>
+#include <string>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
-#include "lvmd/server/rpc_edge.hpp"
-#include "lvmd/volumes/service/creation_marks.hpp"
+#include "internal/worker.pb.h"
+#include "lib/base/reason.hpp"
+#include "lib/base/result.hpp"
+#include "lvmd/model/names.hpp"
+#include "lvmd/model/ownership.hpp"
+#include "lvmd/server/rpc.hpp"
+#include "lvmd/volumes/service/owner_service.hpp"
 #include "lvmd/volumes/service/request_checks.hpp"
 #include "lvmd/volumes/service/responses.hpp"
 
 namespace lvmd::volumes {
 namespace {
 
-using Changed = ChangeOutcome::value_type;
+// TopoLVM's requests have no fields for the initial mutable tags, so clients send them as gRPC
+// metadata. This key sets the owner of the new volume [P-OWNER-2].
+inline constexpr const char* kOwnerMetadata = "lvmd-owner";
+// The id of the restore that will fill the new volume. Valid only for CreateLV [P-XFER-25].
+inline constexpr const char* kRestoreMetadata = "lvmd-restore";
+
+Result<std::optional<std::string>> value_of(const server::Context& context, const char* key) {
+  const auto [begin, end] = context.client_metadata().equal_range(key);
+  if (begin == end) return std::nullopt;
+  if (std::next(begin) != end)
+    return fail(Code::kInvalidArgument, "the gRPC metadata key {} is set more than once", key)
+        .because(reason::kInvalidTag)
+        .with(key::kField, key);
+  return std::string{begin->second.data(), begin->second.size()};
+}
+
+// Adds the owner tag and the restore tag from the call's metadata to a request that creates a
+// volume. Returns InvalidArgument if a value is invalid or repeated.
+Status add_mutable_tags(const server::Context& context, internal::WorkerRequest& request) {
+  if (!request.has_create() && !request.has_snapshot()) return {};
+  auto& tags = request.has_create() ? *request.mutable_create()->mutable_marks()
+                                    : *request.mutable_snapshot()->mutable_marks();
+  ASSIGN_OR_RETURN(const auto owner, value_of(context, kOwnerMetadata));
+  if (owner) {
+    RETURN_IF_ERROR(check_owner(kOwnerMetadata, *owner));
+    tags.Add(model::owner_tag(*owner));
+  }
+  ASSIGN_OR_RETURN(const auto restore, value_of(context, kRestoreMetadata));
+  if (!restore) return {};
+  if (request.has_snapshot())
+    return fail(Code::kInvalidArgument,
+                "the gRPC metadata key {} is for CreateLV only: a restore needs a blank volume, "
+                "and a snapshot is not blank",
+                kRestoreMetadata)
+        .because(reason::kInvalidCombination)
+        .with(key::kField, kRestoreMetadata);
+  RETURN_IF_ERROR(model::check_transfer_id(kRestoreMetadata, *restore));
+  tags.Add(model::restore_begun_tag(*restore));
+  return {};
+}
+
+using Changed = ChangeResult::value_type;
 
 }  // namespace
 
@@ -23,9 +71,9 @@ server::UnaryReactor* LvService::change(std::string_view method, server::Context
   record.set_volume(request.name());
   return guarded(context, record, [&]() -> server::UnaryReactor* {
     auto checked = check(*backend_.catalog(), request);
-    if (!checked) return answer(context, record, std::unexpected(checked.error()));
-    if (auto marked = take_marks(context, checked->request); !marked)
-      return answer(context, record, marked);
+    if (!checked) return respond(context, record, std::unexpected(checked.error()));
+    if (auto marked = add_mutable_tags(context, checked->request); !marked)
+      return respond(context, record, marked);
     return submit_change(backend_, host_, context, record, method, std::move(*checked),
                          std::move(fill));
   });

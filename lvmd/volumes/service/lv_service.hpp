@@ -1,5 +1,5 @@
-// proto.LVService: the calls that change volumes. The service checks a call, and the worker of its
-// volume group runs it.
+// Implements TopoLVM's LVService, the RPCs that change volumes. The service validates each request
+// and forwards it to the volume group's worker process, which runs the LVM commands.
 #pragma once
 
 #include <string_view>

@@ -12,10 +12,9 @@
 namespace lvmd::volumes {
 namespace {
 
-// The time that clients wait in the sockets' backlog for the first states.
+// At startup, clients wait in the listen backlog for at most this long while the VGs are read.
 constexpr std::chrono::seconds kFirstStatesLimit{5};
 
-// The catalog. InvalidArgument when a class names a group that is not in `volume_groups`.
 template <typename Groups>
 Result<model::ClassCatalog> catalog_of(const internal::ClassCatalog& message,
                                        const Groups& volume_groups) {
@@ -60,7 +59,7 @@ class ServerModuleImpl final : public ServerModule {
   Result<bool> handle(server::SupervisorFrame& frame) override {
     const internal::ControlFrame& message = frame.message;
     if (!message.has_worker_attached() && !message.has_observer_attached()) return false;
-    ASSIGN_OR_RETURN(auto channel, server::take_channel(frame));
+    ASSIGN_OR_RETURN(auto channel, server::extract_channel(frame));
     const Status attached =
         message.has_worker_attached()
             ? backend_.attach_worker(message.worker_attached().volume_group(), std::move(channel))

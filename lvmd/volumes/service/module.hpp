@@ -1,4 +1,5 @@
-// The gRPC services about volumes, and the state that other modules of the server use.
+// The lvmd-server module for volumes. It provides LVService, VGService and OwnerService, and gives
+// other modules access to the volume groups.
 #pragma once
 
 #include <memory>
@@ -11,13 +12,13 @@ namespace lvmd::volumes {
 
 class ServerModule : public server::Module {
  public:
-  // Both live as long as the module.
+  // Both references are valid for the lifetime of the module.
   [[nodiscard]] virtual Backend& backend() = 0;
   [[nodiscard]] virtual server::HealthSource& health() = 0;
 };
 
-// InvalidArgument when a device class of `setup` names a volume group that is not in its list.
-// `host` must outlive the module.
+// Returns InvalidArgument if a device class in `setup` refers to a volume group that `setup` does
+// not list. `host` must outlive the module.
 [[nodiscard]] Result<std::unique_ptr<ServerModule>> make_server_module(
     server::Host& host, const internal::ServerSetup& setup);
 

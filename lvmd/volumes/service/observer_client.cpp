@@ -2,16 +2,16 @@
 
 #include <utility>
 
-#include "lvmd/base/log.hpp"
+#include "lib/base/log.hpp"
+#include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/ipc/receive_or_trim.hpp"
 
 namespace lvmd::volumes {
 namespace {
 
 using std::chrono_literals::operator""ms;
 
-// Less than half of the time for which an observer postpones its reading.
+// This is less than half of the time by which an observer postpones a read.
 constexpr auto kAnnouncementInterval = 200ms;
 
 }  // namespace
@@ -46,7 +46,7 @@ void ObserverClient::announce_change() {
   announced_ = now;
   internal::ObserverRequest request;
   request.mutable_change_begun();
-  // If the observer has ended, it competes with nobody.
+  // If the observer has exited, there is no read to postpone.
   static_cast<void>(channel_.send(request));
 }
 
@@ -57,7 +57,7 @@ void ObserverClient::read_events() {
       log::error(fmt::format("the channel to the observer of volume group {} is broken: {}",
                              volume_group_, received.error().message),
                  {{log::kVg, volume_group_}});
-      // The observer ends when its channel closes, and is started again.
+      // The observer exits when its channel closes, and the supervisor restarts it.
       channel_.shutdown();
       return end_step();
     }
@@ -78,22 +78,21 @@ void ObserverClient::handle(const internal::ObserverEvent& event) {
     case internal::ObserverEvent::kIdle:
       return end_step();
     case internal::ObserverEvent::kState:
-      return take_state(event.state());
+      return apply_state(event.state());
     case internal::ObserverEvent::EVENT_NOT_SET:
       break;
   }
-  log::warning("dropped an unknown event of the observer", {{log::kVg, volume_group_}});
+  log::warning("dropped an unknown event from the observer", {{log::kVg, volume_group_}});
 }
 
-void ObserverClient::take_state(const internal::VgState& state) {
+void ObserverClient::apply_state(const internal::VgState& state) {
   auto read = states_.read(state);
   if (read && read->name == volume_group_) return read_model_.apply(std::move(*read));
   log::error(
-      fmt::format("cannot use a state from the observer of volume group {}: {}", volume_group_,
-                  read ? "it belongs to " + read->name : read.error().message),
+      fmt::format("ignored a state update from the observer of volume group {}: {}", volume_group_,
+                  read ? "it describes volume group " + read->name : read.error().message),
       {{log::kVg, volume_group_}});
-  // Later states may depend on this one. The observer ends when its channel closes, and is started
-  // again.
+  // Later states may be deltas to this one. Closing the channel restarts the observer.
   channel_.shutdown();
 }
 

@@ -1,5 +1,5 @@
-// The server's connection to the observer of one volume group: receives its states and steps, and
-// announces the changes of the group's worker.
+// The server's connection to an observer, the process that watches one volume group. The observer
+// sends the state of the volume group, and the client stores it in the server's cache (ReadModel).
 #pragma once
 
 #include <atomic>
@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "internal/control.pb.h"
-#include "lvmd/base/clock.hpp"
+#include "lib/base/clock.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/state_stream.hpp"
 #include "lvmd/volumes/service/current_step.hpp"
@@ -19,13 +19,13 @@
 
 namespace lvmd::volumes {
 
-// One thread, except is_attached(), step() and announce_change(), which are thread-safe. While no
-// observer is attached, the last state is served.
+// Only is_attached(), step() and announce_change() are thread-safe. While no observer is attached,
+// the server keeps serving the last state.
 class ObserverClient {
  public:
-  // `changed` is called after an observer was attached or lost, and after a stuck step has ended;
-  // `step_begun` after a step was announced. Both run on the reading thread or the thread that
-  // attaches.
+  // A step is an operation of the observer that can block, such as a disk read. Calls `step_begun`
+  // when one begins. Calls `changed` when a step ends after its timeout, and when an observer
+  // connects or disconnects. Both run on the reader thread or the thread that calls attach().
   ObserverClient(std::string volume_group, ReadModel& read_model, std::function<void()> changed,
                  std::function<void()> step_begun)
       : volume_group_(std::move(volume_group)),
@@ -36,21 +36,22 @@ class ObserverClient {
   ObserverClient& operator=(const ObserverClient&) = delete;
   ~ObserverClient() { detach(); }
 
-  // Replaces the observer and reads from its channel.
+  // Disconnects from the previous observer and starts reading from `channel`.
   void attach(ipc::Channel channel);
   void detach();
   [[nodiscard]] bool is_attached() const { return attached_; }
-  // The step that the observer has announced; absent: none.
-  [[nodiscard]] std::optional<Step> step() const { return step_.current(); }
+  // Returns the operation that the observer is busy with, if any.
+  [[nodiscard]] std::optional<RunningStep> step() const { return step_.current(); }
 
-  // The worker begins a change: makes the observer postpone its reading. Sends at most five
-  // messages a second, so that the channel to an observer that hangs does not become full.
+  // Tells the observer to postpone its next read, because the volume group is about to change.
+  // Sends at most five messages per second, so that the channel to a hung observer does not fill
+  // up.
   void announce_change();
 
  private:
   void read_events();
   void handle(const internal::ObserverEvent& event);
-  void take_state(const internal::VgState& state);
+  void apply_state(const internal::VgState& state);
   void end_step();
 
   const std::string volume_group_;

@@ -1,12 +1,24 @@
 #include "lvmd/volumes/service/read_model.hpp"
 
+#include <grpcpp/support/slice.h>
+
 #include <algorithm>
 #include <utility>
 
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 
 namespace lvmd::volumes {
+
+Result<grpc::ByteBuffer> ResponseCache::find_or_encode(const std::string& key,
+                                                       const Encode& encode) {
+  const std::lock_guard lock{mutex_};
+  if (const auto known = responses_.find(key); known != responses_.end()) return known->second;
+  ASSIGN_OR_RETURN(const auto encoded, encode());
+  const grpc::Slice bytes{encoded};
+  return responses_.emplace(key, grpc::ByteBuffer{&bytes, 1}).first->second;
+}
+
 namespace {
 
 Result<std::shared_ptr<const model::VolumeGroup>> group_in(
@@ -17,10 +29,11 @@ Result<std::shared_ptr<const model::VolumeGroup>> group_in(
         .because(reason::kVolumeGroupUnavailable)
         .with(key::kVg, volume_group);
   if (!state->group) {
-    Error why = state->group.error();
-    if (why.reason.empty())
-      why = std::move(why).because(reason::kVolumeGroupUnavailable).with(key::kVg, volume_group);
-    return std::unexpected(std::move(why));
+    Error error = state->group.error();
+    if (error.reason.empty())
+      error =
+          std::move(error).because(reason::kVolumeGroupUnavailable).with(key::kVg, volume_group);
+    return std::unexpected(std::move(error));
   }
   return std::shared_ptr<const model::VolumeGroup>{state, &*state->group};
 }
@@ -48,9 +61,9 @@ void ReadModel::apply(model::VgState state, bool from_observer) {
     const std::lock_guard lock{mutex_};
     const auto slot = slots_.find(state.name);
     if (slot == slots_.end()) {
-      log::info(
-          fmt::format("dropped a state of volume group {}, which is not configured", state.name),
-          {{log::kVg, state.name}});
+      log::info(fmt::format("ignored a state update for volume group {}, which is not configured",
+                            state.name),
+                {{log::kVg, state.name}});
       return;
     }
     if (slot->second.state != nullptr && state.observed_at < slot->second.state->observed_at)

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/model/request_rules.hpp"
 
@@ -17,11 +17,11 @@ CheckedChange change_of(const model::DeviceClass& device_class, const std::strin
 }  // namespace
 
 Result<const model::DeviceClass*> find_class(const model::ClassCatalog& catalog,
-                                             const std::string& name, Code unknown) {
+                                             const std::string& name, Code not_found_code) {
   const model::DeviceClass* const found = catalog.find_device_class(name);
   if (found != nullptr) return found;
   // TopoLVM's message, which clients may depend on.
-  return fail(unknown, "device-class not found: {}", name)
+  return fail(not_found_code, "device-class not found: {}", name)
       .because(reason::kUnknownDeviceClass)
       .with(key::kField, "device_class")
       .with(key::kDeviceClass, name);
@@ -48,8 +48,7 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
 
 Result<CheckedChange> check(const model::ClassCatalog& catalog,
                             const proto::RemoveLVRequest& request) {
-  // Clients treat NOT_FOUND of a removal as success and forget the volume. The code for a renamed
-  // class must differ.
+  // Clients treat NOT_FOUND as a successful removal, so a renamed class needs a different code.
   ASSIGN_OR_RETURN(const auto device_class,
                    find_class(catalog, request.device_class(), Code::kFailedPrecondition));
   RETURN_IF_ERROR(model::check_lv_name("name", request.name()));

@@ -1,32 +1,33 @@
-// Checks requests that change a volume, as far as request and configuration suffice [P-ORDER-1]:
-// the device class, its type, then the arguments by ascending field number. The worker makes the
-// checks that depend on the volume group's state, in one step with the change.
+// Validates requests that change a volume against the configuration [P-ORDER-1]. The device class
+// is checked first, then its type, then the other fields by protobuf field number. Checks that
+// depend on the state of the volume group run later in the worker process, atomically with the
+// change.
 #pragma once
 
 #include <string>
 
 #include "internal/worker.pb.h"
+#include "lib/base/result.hpp"
 #include "lvmd.pb.h"
-#include "lvmd/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
 
 namespace lvmd::volumes {
 
-// A checked change for its worker.
+// A validated request, ready to be sent to the worker of its volume group.
 struct CheckedChange {
   std::string volume_group;
   std::string volume;
-  // The id is not set.
+  // Its id is assigned later, when the request is queued.
   internal::WorkerRequest request;
 };
 
-// The class of that name; "" is the default class [P-CLASS-1]. An Error with code `unknown` if
-// there is none [P-CLASS-2].
+// Returns the named device class, or the default class for "" [P-CLASS-1]. If there is no such
+// class, returns an error with the code `not_found_code` [P-CLASS-2].
 [[nodiscard]] Result<const model::DeviceClass*> find_class(const model::ClassCatalog& catalog,
                                                            const std::string& name,
-                                                           Code unknown = Code::kNotFound);
+                                                           Code not_found_code = Code::kNotFound);
 
-// Errors name field, value and rule. The check has no effects.
+// These functions have no side effects. An error names the field, its value and the violated rule.
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
                                           const proto::CreateLVRequest& request);
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,

@@ -1,16 +1,45 @@
 #include "lvmd/volumes/service/responses.hpp"
 
-#include <cstdint>
-#include <map>
-#include <memory>
-#include <string>
-#include <utility>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
-#include "lvmd/model/available.hpp"
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::volumes {
+
+VolumesWithoutClass find_volumes_without_class(const model::VolumeGroup& group,
+                                               const model::ClassCatalog& catalog) {
+  VolumesWithoutClass volumes;
+  for (const model::LogicalVolume& lv : group.logical_volumes) {
+    const auto ownership = model::ownership_of(lv.tags);
+    // A tag with an empty name would match the default class.
+    if (!ownership || ownership->device_class.empty() || model::erasure_of(lv)) continue;
+    const auto* const device_class = catalog.find_device_class(ownership->device_class);
+    if (device_class == nullptr || device_class->volume_group != group.name)
+      ++volumes[ownership->device_class];
+  }
+  return volumes;
+}
+
+std::string describe(const VolumesWithoutClass& volumes) {
+  if (volumes.empty()) return {};
+  std::vector<std::string> parts;
+  for (const auto& [name, count] : volumes)
+    parts.push_back(fmt::format("{} of device class {}", count, name));
+  return fmt::format(
+      "volumes of device classes that lvmd.yaml no longer defines for this volume group: {}; "
+      "restore the class there, or remove the volumes with lvremove",
+      fmt::join(parts, ", "));
+}
+
 namespace {
 
 Result<proto::WatchItem> watch_item(const model::VolumeGroup& group,
@@ -33,9 +62,8 @@ Result<proto::WatchItem> watch_item(const model::VolumeGroup& group,
   return item;
 }
 
-// Encodes one volume at a time, in one message that keeps its memory: encoded messages can be
-// concatenated, and their repeated fields then follow one another.
-// https://protobuf.dev/programming-guides/encoding/#last-one-wins
+// Reuses one message to serialize one volume at a time. Concatenating serialized messages appends
+// their repeated fields: https://protobuf.dev/programming-guides/encoding/#last-one-wins
 Result<std::string> encode_list(const ReadModel::View& view,
                                 const model::DeviceClass& device_class) {
   std::string encoded;
@@ -69,14 +97,14 @@ void fill(proto::LogicalVolume& message, const model::LogicalVolume& lv) {
 Result<grpc::ByteBuffer> list_response(const ReadModel::View& view,
                                        const model::DeviceClass& device_class) {
   RETURN_IF_ERROR(model::check_pool_exists(*view.group, device_class));
-  // Not the name of the class: after a reload, a class of the same name may have another pool.
+  // The key is the pool name, because a reload may give the same class a different pool.
   const std::string pool = device_class.thin_pool ? device_class.thin_pool->name : "";
   return view.responses->find_or_encode(pool, [&] { return encode_list(view, device_class); });
 }
 
-proto::WatchResponse watch_message(const model::ClassCatalog& catalog,
-                                   const ReadModel& read_model) {
-  // Each group is read once, so that all its items come from one state.
+proto::WatchResponse watch_response(const model::ClassCatalog& catalog,
+                                    const ReadModel& read_model) {
+  // Each VG is read once, so that all its items come from the same state.
   std::map<std::string, std::shared_ptr<const model::VolumeGroup>> groups;
   for (const model::DeviceClass& device_class : catalog.device_classes)
     if (!groups.contains(device_class.volume_group))

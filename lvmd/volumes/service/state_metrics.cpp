@@ -7,18 +7,16 @@
 #include <string_view>
 #include <utility>
 
-#include "lvmd/model/available.hpp"
-#include "lvmd/model/redundancy.hpp"
-#include "lvmd/volumes/service/group_warnings.hpp"
+#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/health.hpp"
+#include "lvmd/volumes/service/health_tracker.hpp"
 #include "lvmd/volumes/service/responses.hpp"
-#include "lvmd/volumes/service/volumes_without_class.hpp"
 
 namespace lvmd::volumes {
 namespace {
 
 using Labels = std::vector<prometheus::ClientMetric::Label>;
 
-// A family of gauges under construction.
 class Gauges {
  public:
   Gauges(const char* name, const char* help)
@@ -45,14 +43,14 @@ Labels class_labels(const std::string& node, const std::string& device_class) {
   return {{.name = "node", .value = node}, {.name = "device_class", .value = device_class}};
 }
 
-// The metrics of TopoLVM's node, from the Watch message. A pool that Watch omits, because it can't
-// be used, has its size and its last usage.
+// Derives TopoLVM's node metrics from the Watch message. For an unusable pool, which Watch omits,
+// reports the size and the last known usage.
 void add_classes(const model::ClassCatalog& catalog, const ReadModel& read_model,
                  const std::string& node, std::vector<prometheus::MetricFamily>& families) {
-  const proto::WatchResponse state = watch_message(catalog, read_model);
+  const proto::WatchResponse state = watch_response(catalog, read_model);
   Gauges size{"topolvm_volumegroup_size_bytes", "Size of the device class's volume group."};
   Gauges available{"topolvm_volumegroup_available_bytes",
-                   "Bytes available in the class; for a thin class the free bytes of its group."};
+                   "Bytes available in the device class; for a thin class, free bytes in its VG."};
   Gauges data{"topolvm_thinpool_data_percent", "Usage of the pool's data space in percent."};
   Gauges metadata{"topolvm_thinpool_metadata_percent",
                   "Usage of the pool's metadata space in percent."};
@@ -85,7 +83,6 @@ void add_classes(const model::ClassCatalog& catalog, const ReadModel& read_model
     gauges->move_to(families);
 }
 
-// The pool's state by the terms of the kernel and LVM, or "missing" or "inactive".
 std::string_view state_of_pool(const model::VolumeGroup& group, const model::ThinPoolTarget& pool) {
   const auto found = model::find_thin_pool(group, pool);
   if (!found) return "missing";
@@ -93,7 +90,7 @@ std::string_view state_of_pool(const model::VolumeGroup& group, const model::Thi
   return model::to_string((*found)->pool_condition->health());
 }
 
-// Pools of a group that can't be read have no state.
+// Skips the pools of a VG that cannot be read.
 void add_pool_states(const model::ClassCatalog& catalog, const ReadModel& read_model,
                      std::vector<prometheus::MetricFamily>& families) {
   constexpr std::array<std::string_view, 9> kStates{
@@ -113,7 +110,6 @@ void add_pool_states(const model::ClassCatalog& catalog, const ReadModel& read_m
   states.move_to(families);
 }
 
-// Whether at least one class of the group is usable.
 bool is_usable(const model::VolumeGroup& group, const model::ClassCatalog& catalog) {
   return std::ranges::any_of(catalog.device_classes, [&](const model::DeviceClass& device_class) {
     return device_class.volume_group == group.name && model::available(group, device_class);
@@ -147,32 +143,32 @@ std::vector<prometheus::MetricFamily> state_metrics(const model::ClassCatalog& c
   add_classes(catalog, read_model, node, families);
   add_pool_states(catalog, read_model, families);
   Gauges usable{"lvmd_volume_group_usable",
-                "1 while a volume can be created in a class of the group, else 0."};
+                "1 if a volume can be created in any device class of the volume group, else 0."};
   Gauges size{"lvmd_volume_group_size_bytes", "Size of all extents of the volume group."};
   Gauges free{"lvmd_volume_group_free_bytes",
               "Size of the free extents of the volume group; spare-gb is not subtracted."};
   Gauges volumes{"lvmd_volume_group_logical_volumes",
-                 "Volumes that lvs shows without -a, thin pools among them."};
+                 "Volumes that lvs shows without -a, including thin pools."};
   Gauges without_class{"lvmd_volume_group_unclaimed_volumes",
-                       "Volumes whose device class lvmd.yaml no longer has."};
+                       "Volumes whose device class is no longer in lvmd.yaml."};
   Gauges missing{"lvmd_volume_group_missing_physical_volumes",
                  "Missing physical volumes of the group."};
   Gauges degraded{"lvmd_volume_group_degraded_volumes",
-                  "Volumes that miss a leg or a physical volume."};
+                  "Volumes with a missing RAID leg or physical volume."};
   Gauges syncing{"lvmd_volume_group_out_of_sync_volumes",
                  "RAID volumes and mirrors whose copies are not in sync."};
   Gauges unmonitored{"lvmd_volume_group_unmonitored_pools",
                      "Thin pools of the group's classes that dmeventd does not monitor."};
   Gauges text_size{"lvmd_volume_group_metadata_size_bytes",
-                   "Largest metadata text of the group that LVM can write."};
+                   "Maximum size of the volume group's LVM metadata."};
   Gauges text_free{"lvmd_volume_group_metadata_free_bytes",
-                   "Bytes by which the metadata text of the group can still grow."};
+                   "Remaining space for the volume group's LVM metadata."};
   Gauges damaged{"lvmd_volume_group_damaged_metadata_copies",
                  "Copies of the group's metadata that can't be read or are out of date."};
   Gauges age{"lvmd_state_age_seconds",
              "Time since the newest state was read; grows while nothing changes."};
-  Gauges queue{"lvmd_changes_queued", "Changes that wait or run in the volume group."};
-  Gauges to_erase{"lvmd_erasure_remaining_bytes", "Bytes that lvmd has still to erase."};
+  Gauges queue{"lvmd_changes_queued", "Queued or running changes of the volume group."};
+  Gauges to_erase{"lvmd_erasure_remaining_bytes", "Bytes that remain to be erased."};
   Gauges failing{"lvmd_erasures_failing", "Erasures whose last attempt has failed."};
   for (const GroupActivity& activity : groups) {
     const Labels labels{{.name = "volume_group", .value = activity.volume_group}};
@@ -194,7 +190,7 @@ std::vector<prometheus::MetricFamily> state_metrics(const model::ClassCatalog& c
     degraded.add(labels, std::uint64_t{model::degraded_volumes(group).size()});
     syncing.add(labels, std::uint64_t{model::out_of_sync_volumes(group).size()});
     unmonitored.add(labels, std::uint64_t{unmonitored_pools(group, catalog).size()});
-    text_size.add(labels, group.copies.longest_text.value);
+    text_size.add(labels, group.copies.max_text_size.value);
     text_free.add(labels, group.copies.free.value);
     if (group.copies.damaged) damaged.add(labels, std::uint64_t{group.copies.damaged->size()});
   }

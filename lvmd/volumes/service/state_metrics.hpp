@@ -1,5 +1,5 @@
-// Gauges of the volume groups' current state for Prometheus [P-METRIC-1]: TopoLVM's metrics by
-// their names, and lvmd's own. None has a label per volume.
+// Prometheus gauges for the current state of the volume groups [P-METRIC-1]. They include TopoLVM's
+// metrics under their original names. No gauge has a per-volume label.
 #pragma once
 
 #include <prometheus/metric_family.h>
@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/base/clock.hpp"
+#include "lib/base/clock.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/volumes/service/read_model.hpp"
 
 namespace lvmd::volumes {
 
-// The server's activity for one volume group.
+// The pending work for one volume group.
 struct GroupActivity {
   std::string volume_group;
   std::size_t queued_changes = 0;
@@ -23,8 +23,8 @@ struct GroupActivity {
   std::uint64_t erasure_failures = 0;
 };
 
-// `node` is the value of TopoLVM's label: this host's name. A class whose group or pool can't be
-// used has no TopoLVM metrics, as it has no item in Watch.
+// `node` is this host's name, for TopoLVM's "node" label. A device class whose volume group or thin
+// pool is unusable has no TopoLVM metrics, except the size and last known usage of its thin pool.
 [[nodiscard]] std::vector<prometheus::MetricFamily> state_metrics(
     const model::ClassCatalog& catalog, const ReadModel& read_model,
     const std::vector<GroupActivity>& groups, const std::string& node, MonotonicTime now);

@@ -4,16 +4,15 @@
 
 #include <string>
 
-#include "lvmd/model/available.hpp"
+#include "lvmd/model/capacity/available.hpp"
 #include "lvmd/server/latest_stream.hpp"
-#include "lvmd/server/rpc_edge.hpp"
+#include "lvmd/server/rpc.hpp"
 #include "lvmd/volumes/service/request_checks.hpp"
 #include "lvmd/volumes/service/responses.hpp"
 
 namespace lvmd::volumes {
 namespace {
 
-// Calls `take(view, class)` for the class named `class_name`.
 template <typename Take>
 Status read(const Backend& backend, server::CallRecord& record, const std::string& class_name,
             const Take& take) {
@@ -41,7 +40,7 @@ server::UnaryReactor* VgService::GetLVList(server::Context* context,
   server::CallRecord record = host_.record("GetLVList", *context, log::Priority::kDebug);
   return guarded(*context, record, [&] {
     const auto decoded = decode(*request);
-    if (!decoded) return answer(*context, record, std::unexpected(decoded.error()));
+    if (!decoded) return respond(*context, record, std::unexpected(decoded.error()));
     const Status result = read(
         backend_, record, decoded->device_class(),
         [response](const ReadModel::View& view, const model::DeviceClass& device_class) -> Status {
@@ -49,7 +48,7 @@ server::UnaryReactor* VgService::GetLVList(server::Context* context,
           response->Swap(&encoded);
           return {};
         });
-    return answer(*context, record, result);
+    return respond(*context, record, result);
   });
 }
 
@@ -65,7 +64,7 @@ server::UnaryReactor* VgService::GetFreeBytes(server::Context* context,
           response->set_free_bytes(free.value);
           return {};
         });
-    return answer(*context, record, result);
+    return respond(*context, record, result);
   });
 }
 

@@ -1,4 +1,4 @@
-// proto.VGService: the reads. The read model answers them without waiting for LVM [P-RUN-2].
+// Implements TopoLVM's VGService. Its RPCs read cached state and never wait for LVM [P-RUN-2].
 #pragma once
 
 #include "lvmd.grpc.pb.h"
@@ -7,7 +7,7 @@
 
 namespace lvmd::volumes {
 
-// The typed form of GetLVList would encode the response for each call.
+// GetLVList uses gRPC's raw API, so that it can return a cached, already serialized response.
 using VgServiceBase = proto::VGService::WithRawCallbackMethod_GetLVList<
     proto::VGService::WithCallbackMethod_GetFreeBytes<
         proto::VGService::WithCallbackMethod_Watch<proto::VGService::Service>>>;

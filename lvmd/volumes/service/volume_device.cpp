@@ -1,12 +1,97 @@
 #include "lvmd/volumes/service/volume_device.hpp"
 
-#include "lvmd/base/reason.hpp"
-#include "lvmd/model/available.hpp"
-#include "lvmd/model/mapped_name.hpp"
-#include "lvmd/model/membership.hpp"
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "lib/base/reason.hpp"
+#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/names.hpp"
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::volumes {
+namespace {
+
+constexpr std::string_view kField = "volume_id";
+
+// A VG may also contain unrelated volumes, such as the host's root file system.
+Status check_usable(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  const auto refused = [&](std::string_view what) {
+    return fail(Code::kFailedPrecondition, "{}: {}/{} is {}", kField, group.name, lv.name, what)
+        .because(reason::kVolumeForeign)
+        .about(kField, lv.name)
+        .with(key::kVg, group.name);
+  };
+  if (lv.role == model::LvRole::kThinPool || lv.role == model::LvRole::kInternal)
+    return refused(model::kind_of(lv));
+  if (!model::is_managed(lv))
+    return refused(
+        "not a volume that lvmd or TopoLVM created: it has neither lvmd's tags nor a UUID as its "
+        "name");
+  return {};
+}
+
+Failure ambiguous(const std::string& handle, const std::vector<ResolvedVolume>& found) {
+  std::vector<std::string_view> names;
+  names.reserve(found.size());
+  for (const ResolvedVolume& volume : found) names.push_back(volume.group->name);
+  const std::string list = fmt::format("{}", fmt::join(names, ", "));
+  return fail(Code::kFailedPrecondition,
+              "{}: several volume groups have a volume {}: {}. Rename all but one of the volumes "
+              "with lvrename",
+              kField, handle, list)
+      .because(reason::kVolumeAmbiguous)
+      .about(kField, handle)
+      .with(key::kExisting, list);
+}
+
+// `error` is the error of a VG that cannot be read.
+Failure not_found_in_readable_groups(const std::string& handle, Error error) {
+  error.code = Code::kUnavailable;
+  error.message = fmt::format("{}: volume {} was not found in the groups that can be read: {}",
+                              kField, handle, error.message);
+  return Failure{std::move(error)};
+}
+
+}  // namespace
+
+Result<ResolvedVolume> volume_by_handle(const model::ClassCatalog& catalog,
+                                        const ReadModel& read_model, const std::string& handle) {
+  RETURN_IF_ERROR(model::check_lv_name(kField, handle));
+  std::set<std::string_view> names;
+  for (const model::DeviceClass& device_class : catalog.device_classes)
+    names.insert(device_class.volume_group);
+
+  std::vector<ResolvedVolume> found;
+  std::optional<Error> unavailable;
+  for (const std::string_view name : names) {
+    auto view = read_model.view(name);
+    if (!view) {
+      if (!unavailable) unavailable = std::move(view.error());
+      continue;
+    }
+    const model::LogicalVolume* const lv = view->group->find(handle);
+    if (lv != nullptr && !view->hidden->contains(handle))
+      found.push_back({.group = std::move(view->group), .volume = lv, .device = {}});
+  }
+
+  if (found.size() > 1) return ambiguous(handle, found);
+  if (found.empty() && unavailable)
+    return not_found_in_readable_groups(handle, *std::move(unavailable));
+  if (found.empty())
+    return fail(Code::kNotFound, "{}: no volume group of lvmd.yaml has a volume {}", kField, handle)
+        .because(reason::kVolumeNotFound);
+  ResolvedVolume& volume = found.front();
+  RETURN_IF_ERROR(check_usable(*volume.group, *volume.volume));
+  volume.device = device_of(*volume.group, *volume.volume);
+  return std::move(volume);
+}
+
 namespace {
 
 // Whether the file system may have the same UUID as that of another volume [P-MOUNT-6]. The
@@ -30,7 +115,7 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
   device.set_adopted(device.snapshot() || !model::ownership_of(lv.tags));
   device.set_may_hold_old_data(lv.role == model::LvRole::kPlain && !model::ownership_of(lv.tags) &&
                                model::is_object_uid(lv.name));
-  device.set_uuid(model::mapped_uuid(group.id, lv.id));
+  device.set_uuid(model::dm_device_uuid(group.id, lv.id));
   const model::ContentRecord content = model::content_of(lv);
   device.set_recorded_fs_type(content.fs_type);
   if (content.mode == model::VolumeMode::kUnknown) device.set_mode(internal::VolumeDevice::UNKNOWN);

@@ -4,16 +4,16 @@
 #include <iterator>
 #include <utility>
 
-#include "lvmd/base/failpoint.hpp"
-#include "lvmd/base/log.hpp"
-#include "lvmd/base/reason.hpp"
+#include "lib/base/failpoint.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/ipc/receive_or_trim.hpp"
 
 namespace lvmd::volumes {
 namespace {
 
-ChangeOutcome outcome_of(const internal::WorkerReply& reply) {
+ChangeResult outcome_of(const internal::WorkerReply& reply) {
   switch (reply.outcome_case()) {
     case internal::WorkerReply::kVolume: {
       ASSIGN_OR_RETURN(auto volume, ipc::from_proto(reply.volume()));
@@ -26,7 +26,7 @@ ChangeOutcome outcome_of(const internal::WorkerReply& reply) {
     case internal::WorkerReply::OUTCOME_NOT_SET:
       break;
   }
-  return fail(Code::kInternal, "the worker's reply has no outcome");
+  return fail(Code::kInternal, "the worker's reply contains neither a result nor an error");
 }
 
 }  // namespace
@@ -70,10 +70,10 @@ void WorkerClient::detach() {
   if (reader_.joinable()) reader_.join();
 }
 
-void WorkerClient::end(const Error& why) {
+void WorkerClient::end(const Error& error) {
   {
     const std::lock_guard lock{mutex_};
-    ended_ = why;
+    ended_ = error;
   }
   detach();
 }
@@ -100,18 +100,17 @@ Failure WorkerClient::stuck(const std::string& what, MonotonicTime since) const 
       .with(key::kSeconds, seconds);
 }
 
-Status WorkerClient::check_disks(const std::optional<Step>& observer) const {
+Status WorkerClient::check_disks(const std::optional<RunningStep>& observer) const {
   const auto now = monotonic_now();
   if (observer && observer->is_stuck(now)) return stuck(observer->what, observer->since);
-  // An observer that finds the disk hanging during its query of LVM reports the group as
-  // unavailable instead.
+  // If the disk hangs while the observer queries LVM, it reports the VG as unavailable instead.
   if (!queue_.empty() && now - queue_.front().sent > kStuckAfter)
     return read_model_.check_available(volume_group_);
   return {};
 }
 
 void WorkerClient::fail_calls_if_disk_hangs() {
-  const std::optional<Step> observer = callbacks_.observer();
+  const std::optional<RunningStep> observer = callbacks_.observer();
   std::unique_lock lock{mutex_};
   Status responds = check_disks(observer);
   if (responds || queue_.empty()) return;
@@ -137,7 +136,7 @@ Status WorkerClient::check_ready() const {
   const auto now = monotonic_now();
   if (const auto step = step_.current(); step && now - step->since > kStuckAfter)
     return stuck(step->what, step->since);
-  // A worker announces no step while it reads the group before or after its commands.
+  // A worker reports no step while it reads the VG before or after its commands.
   if (!queue_.empty() && !step_.current() && now - queue_.front().sent > kStuckAfter)
     return stuck(queue_.front().what, queue_.front().sent);
   if (queue_.size() >= kMaxQueuedChanges)
@@ -154,7 +153,7 @@ void WorkerClient::submit(internal::WorkerRequest request, std::string what, Cal
   request.clear_id();
   std::string key = request.SerializeAsString();
   // Called without the lock, because the callee takes locks of its own.
-  const std::optional<Step> observer = callbacks_.observer();
+  const std::optional<RunningStep> observer = callbacks_.observer();
   callbacks_.change_begun();
   std::unique_lock lock{mutex_};
   Status ready = check_disks(observer);
@@ -181,7 +180,7 @@ void WorkerClient::submit(internal::WorkerRequest request, std::string what, Cal
 
 void WorkerClient::send_first() {
   queue_.front().sent = monotonic_now();
-  metrics_.change_waited(volume_group_, queue_.front().sent - queue_.front().submitted);
+  metrics_.record_queue_wait(volume_group_, queue_.front().sent - queue_.front().submitted);
   if (const auto sent = channel_.send(queue_.front().request); !sent) {
     log::warning(fmt::format("{} could not be sent to the worker: {}", queue_.front().what,
                              sent.error().message),
@@ -192,20 +191,20 @@ void WorkerClient::send_first() {
 }
 
 void WorkerClient::read_events() {
-  std::string why = "the worker of volume group " + volume_group_ + " has ended";
+  std::string cause = "the worker of volume group " + volume_group_ + " has ended";
   for (;;) {
     const auto received = receive_or_trim<internal::WorkerEvent>(channel_);
     if (!received) {
-      why = fmt::format("the channel to the worker of volume group {} is broken: {}", volume_group_,
-                        received.error().message);
-      // The worker ends when its channel closes, and is started again.
+      cause = fmt::format("the channel to the worker of volume group {} is broken: {}",
+                          volume_group_, received.error().message);
+      // The worker exits when its channel closes, and the supervisor restarts it.
       channel_.shutdown();
       break;
     }
     if (!*received) break;
     handle((*received)->message);
   }
-  fail_all(why);
+  fail_all(cause);
   callbacks_.changed();
 }
 
@@ -214,7 +213,7 @@ void WorkerClient::handle(const internal::WorkerEvent& event) {
     case internal::WorkerEvent::kReply:
       return handle_reply(event.reply());
     case internal::WorkerEvent::kState:
-      return take_state(event.state());
+      return apply_state(event.state());
     case internal::WorkerEvent::kHidden:
       return apply_hidden(event.hidden());
     case internal::WorkerEvent::kWarnings: {
@@ -235,14 +234,14 @@ void WorkerClient::handle(const internal::WorkerEvent& event) {
     case internal::WorkerEvent::EVENT_NOT_SET:
       break;
   }
-  log::warning("dropped an unknown event of the worker", {{log::kVg, volume_group_}});
+  log::warning("dropped an unknown event from the worker", {{log::kVg, volume_group_}});
 }
 
 void WorkerClient::end_step() {
   const auto ended = step_.end();
   if (!ended) return;
   const auto now = monotonic_now();
-  // Steps with a limit are not LVM commands.
+  // Steps with a timeout are not LVM commands.
   if (!ended->limit) metrics_.command_finished(volume_group_, ended->what, now - ended->since);
   if (now - ended->since > kStuckAfter) callbacks_.changed();
 }
@@ -252,18 +251,18 @@ void WorkerClient::recover() {
   request.mutable_recover();
   const std::lock_guard lock{mutex_};
   if (!attached_ || !queue_.empty()) return;
-  // If the worker has ended, its successor recovers when it starts.
+  // If the worker has exited, its replacement recovers at startup.
   static_cast<void>(channel_.send(request));
 }
 
-void WorkerClient::take_state(const internal::VgState& state) {
+void WorkerClient::apply_state(const internal::VgState& state) {
   auto read = states_.read(state);
   if (read && read->name == volume_group_) return read_model_.apply_from_worker(std::move(*read));
-  log::error(fmt::format("cannot use a state from the worker of volume group {}: {}", volume_group_,
-                         read ? "it belongs to " + read->name : read.error().message),
-             {{log::kVg, volume_group_}});
-  // Later states may depend on this one. The worker ends when its channel closes, and is started
-  // again.
+  log::error(
+      fmt::format("ignored a state update from the worker of volume group {}: {}", volume_group_,
+                  read ? "it describes volume group " + read->name : read.error().message),
+      {{log::kVg, volume_group_}});
+  // Later states may be deltas to this one. Closing the channel restarts the worker.
   channel_.shutdown();
 }
 
@@ -272,13 +271,13 @@ void WorkerClient::apply_hidden(const internal::HiddenVolumes& hidden) {
   internal::WorkerRequest taken;
   taken.mutable_hidden_acknowledged();
   const std::lock_guard lock{mutex_};
-  // If the worker has ended, it needs no reply.
+  // If the worker has exited, it needs no acknowledgement.
   static_cast<void>(channel_.send(taken));
 }
 
 void WorkerClient::handle_reply(const internal::WorkerReply& reply) {
-  if (reply.has_state()) take_state(reply.state());
-  // After the state, which contains the finished volume.
+  if (reply.has_state()) apply_state(reply.state());
+  // Unhide the finished volume only after the state that contains it is stored.
   read_model_.hide(volume_group_, {reply.hidden().names().begin(), reply.hidden().names().end()});
   end_step();
   failpoint("server.replied");
@@ -297,11 +296,11 @@ void WorkerClient::handle_reply(const internal::WorkerReply& reply) {
     if (begins_next) send_first();
   }
   if (begins_next) callbacks_.change_begun();
-  const ChangeOutcome outcome = outcome_of(reply);
+  const ChangeResult outcome = outcome_of(reply);
   for (const Callback& done : waiters) done(outcome);
 }
 
-void WorkerClient::fail_all(const std::string& why) {
+void WorkerClient::fail_all(const std::string& cause) {
   std::deque<Change> lost;
   const auto interrupted = step_.end();
   {
@@ -310,20 +309,20 @@ void WorkerClient::fail_all(const std::string& why) {
     lost = std::exchange(queue_, {});
   }
   log::notice(
-      fmt::format("{}{}; failed changes: {}", why,
+      fmt::format("{}{}; failed changes: {}", cause,
                   interrupted ? fmt::format(" during \"{}\"", interrupted->what) : "", lost.size()),
       {{log::kVg, volume_group_}});
   for (const Change& change : lost) {
-    const ChangeOutcome outcome = std::unexpected(not_done(change, why));
+    const ChangeResult outcome = std::unexpected(interrupted_error(change, cause));
     for (const Callback& done : change.waiters) done(outcome);
   }
 }
 
-Error WorkerClient::not_done(const Change& change, const std::string& why) const {
+Error WorkerClient::interrupted_error(const Change& change, const std::string& cause) const {
   Error error = make_error(Code::kUnavailable,
                            "{} before {} was done; its outcome is unknown: "
                            "try again",
-                           why, change.what)
+                           cause, change.what)
                     .because(reason::kWorkerGone)
                     .with(key::kVg, volume_group_);
   const std::lock_guard lock{mutex_};

@@ -1,4 +1,5 @@
-// The server's connection to the worker of one volume group: the queue of its changes.
+// The server's connection to a worker, the process that runs the LVM commands for one volume group
+// (VG). The client queues change requests and sends them to the worker one at a time.
 #pragma once
 
 #include <chrono>
@@ -13,8 +14,8 @@
 #include <vector>
 
 #include "internal/worker.pb.h"
-#include "lvmd/base/clock.hpp"
-#include "lvmd/base/result.hpp"
+#include "lib/base/clock.hpp"
+#include "lib/base/result.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/state_stream.hpp"
 #include "lvmd/model/logical_volume.hpp"
@@ -24,26 +25,24 @@
 
 namespace lvmd::volumes {
 
-// The limit of queued changes per volume group [P-SOCK-24].
+// The maximum length of the queue [P-SOCK-24].
 inline constexpr std::size_t kMaxQueuedChanges = 1024;
 
-// The volume after a change; absent after a removal.
-using ChangeOutcome = Result<std::optional<model::LogicalVolume>>;
+// The volume after a change, or nullopt after a removal.
+using ChangeResult = Result<std::optional<model::LogicalVolume>>;
 
-// Thread-safe, except that attach() and the destructor belong to one thread. Callbacks run on the
-// thread that reads the worker's channel, or on the caller's when a method fails them; never with a
-// lock held.
+// Thread-safe, except that attach() and the destructor must run on the same thread. Callbacks run
+// with no lock held, on the reader thread or, if a method fails them, on the caller's thread.
 class WorkerClient {
  public:
-  using Callback = std::function<void(const ChangeOutcome&)>;
+  using Callback = std::function<void(const ChangeResult&)>;
 
-  // `observer` returns the step of the group's observer: while it is stuck, changes are refused.
-  // `change_begun` is called when the worker gets a change.
-  // `changed` is called after the worker was attached or lost, and after a stuck step has ended;
-  // `step_begun` after a step was announced.
+  // A step is an operation that can block, such as an LVM command (see current_step.hpp).
   struct Callbacks {
-    std::function<std::optional<Step>()> observer;
+    // Returns the step of the process that monitors the VG. Changes fail while that step is stuck.
+    std::function<std::optional<RunningStep>()> observer;
     std::function<void()> change_begun;
+    // Runs when the worker connects or disconnects, and when a stuck step ends.
     std::function<void()> changed;
     std::function<void()> step_begun;
   };
@@ -55,36 +54,35 @@ class WorkerClient {
 
   [[nodiscard]] const std::string& volume_group() const { return volume_group_; }
 
-  // Replaces the worker. All changes sent to or queued for the previous worker have failed when
-  // this returns.
+  // Connects to a new worker, after failing all changes that were pending for the previous one.
   void attach(ipc::Channel channel);
-  // Ends the channel. Changes that wait have failed with Unavailable when this returns.
+  // Closes the channel, and fails all pending changes with Unavailable before it returns.
   void detach();
-  // As detach(), because lvmd stops: changes fail with `why`.
-  void end(const Error& why);
+  // Like detach(), but for shutdown. Changes fail with `error`.
+  void end(const Error& error);
   [[nodiscard]] bool is_attached() const;
-  // The number of changes that wait or run.
+  // Returns the number of queued changes, including the running one.
   [[nodiscard]] std::size_t queued() const;
-  // The step that the worker has announced; absent: none.
-  [[nodiscard]] std::optional<Step> step() const { return step_.current(); }
+  // Returns the operation that the worker is busy with, if any.
+  [[nodiscard]] std::optional<RunningStep> step() const { return step_.current(); }
 
-  // What the worker cannot recover [P-INTENT-2].
+  // Returns the worker's warnings about volumes that it could not recover [P-INTENT-2].
   [[nodiscard]] std::vector<std::string> warnings() const;
-  // As the worker has last reported it [P-ERASE-4].
+  // Returns the erasure progress that the worker last reported [P-ERASE-4].
   [[nodiscard]] internal::ErasureProgress erasure() const;
 
-  // If a disk of the group hangs, fails the calls that wait with Unavailable [P-STATE-8]. The
-  // change that the worker has received runs on; the others are dropped.
+  // If a disk of the VG hangs, fails all pending calls with Unavailable [P-STATE-8]. The worker
+  // continues the change that it has already received. The other changes are dropped.
   void fail_calls_if_disk_hangs();
 
-  // Makes the worker finish interrupted changes, because the group has become usable. A worker with
-  // a queued change does so without this call.
+  // Asks the worker to finish interrupted changes, because the VG has become usable. Does nothing
+  // if a change is queued, because the worker then recovers on its own.
   void recover();
 
-  // Queues the change and calls `done` exactly once. The state after the change is in the read
-  // model before that [P-RUN-3]. A request that equals a queued or running one shares its result.
-  // Fails at once with Unavailable without a worker or while it is stuck. The id of `request` is
-  // ignored; `what` describes the change in messages ("CreateLV vg0/pvc-1").
+  // Queues the change and calls `done` exactly once, after the ReadModel has the new state
+  // [P-RUN-3]. A request that equals a pending one shares its result. Fails immediately with
+  // Unavailable if the worker is not running or is stuck. Ignores the id of `request`. `what`
+  // describes the change in messages, for example "CreateLV vg0/pvc-1".
   void submit(internal::WorkerRequest request, std::string what, Callback done);
 
  private:
@@ -94,23 +92,22 @@ class WorkerClient {
     internal::WorkerRequest request;
     std::vector<Callback> waiters;
     MonotonicTime submitted;
-    // When it was sent to the worker. Set for the front only.
+    // When the change was sent to the worker. Set only for the first entry of the queue.
     MonotonicTime sent;
   };
 
   void read_events();
   void handle(const internal::WorkerEvent& event);
   void handle_reply(const internal::WorkerReply& reply);
-  void take_state(const internal::VgState& state);
+  void apply_state(const internal::VgState& state);
   void apply_hidden(const internal::HiddenVolumes& hidden);
-  // The announced step, if any, has ended.
   void end_step();
-  void fail_all(const std::string& why);
+  void fail_all(const std::string& cause);
   void send_first();
-  // The error for a change that was not finished when the worker's channel ended.
-  [[nodiscard]] Error not_done(const Change& change, const std::string& why) const;
+  // Returns the error for a change that was still pending when the channel closed.
+  [[nodiscard]] Error interrupted_error(const Change& change, const std::string& cause) const;
   [[nodiscard]] Status check_ready() const;
-  [[nodiscard]] Status check_disks(const std::optional<Step>& observer) const;
+  [[nodiscard]] Status check_disks(const std::optional<RunningStep>& observer) const;
   [[nodiscard]] Failure stuck(const std::string& what, MonotonicTime since) const;
 
   const std::string volume_group_;
@@ -124,8 +121,8 @@ class WorkerClient {
   bool attached_ = false;
   // Set by end().
   std::optional<Error> ended_;
-  // The front was sent to the worker, the rest waits here: the worker reads its channel only
-  // between two changes, so that a send never blocks.
+  // Only the first entry has been sent. The worker reads its channel only between changes, so
+  // sending more could block.
   std::deque<Change> queue_;
   std::uint64_t last_id_ = 0;
   std::vector<std::string> warnings_;

@@ -1,28 +1,49 @@
 #include "lvmd/volumes/worker/service_loop.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
+#include <sys/file.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <chrono>
 #include <utility>
 
-#include "lvmd/base/failpoint.hpp"
-#include "lvmd/base/heap.hpp"
-#include "lvmd/base/log.hpp"
+#include "lib/base/failpoint.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/this_process.hpp"
 #include "lvmd/ipc/convert.hpp"
 
 namespace lvmd::volumes::worker {
+Result<UniqueFd> acquire_worker_lock(const std::filesystem::path& directory,
+                                     std::string_view volume_group) {
+  const std::filesystem::path path = directory / fmt::format("{}.lock", volume_group);
+  UniqueFd fd{::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)};
+  if (!fd) return fail_errno(errno, path.string());
+  if (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
+    if (errno != EWOULDBLOCK) return fail_errno(errno, path.string());
+    const std::string holder = first_line(path);
+    return fail(Code::kFailedPrecondition,
+                "another worker for volume group {} (PID {}) holds the lock {}", volume_group,
+                holder.empty() ? "unknown" : holder, path.string());
+  }
+  // Only messages and `lvmd erase-free-space` use the PID, so errors (a full /run) are ignored.
+  const std::string pid = fmt::format("{}\n", ::getpid());
+  if (::ftruncate(fd.get(), 0) == 0)
+    static_cast<void>(::pwrite(fd.get(), pid.data(), pid.size(), 0) > 0);
+  return fd;
+}
+
 namespace {
 
 using std::chrono_literals::operator""ms;
 
-// The limit of the wait for the server's acknowledgement, which normally takes milliseconds.
-constexpr std::chrono::seconds kHideLimit{5};
+// The timeout for the server's acknowledgement, which normally takes milliseconds.
+constexpr std::chrono::seconds kAckTimeout{5};
 
 internal::HiddenVolumes to_message(const std::vector<std::string>& hidden) {
   internal::HiddenVolumes message;
@@ -32,24 +53,23 @@ internal::HiddenVolumes to_message(const std::vector<std::string>& hidden) {
 
 }  // namespace
 
-ServiceLoop::ServiceLoop(VolumeGroupOwner::Setup setup, lvm::LvmRunner& lvm, Channels channels)
+ServiceLoop::ServiceLoop(VolumeGroupWorker::Setup setup, lvm::LvmRunner& lvm, Channels channels)
     : volume_group_(setup.volume_group),
       channels_(std::move(channels)),
-      owner_(std::move(setup), lvm, *this) {}
+      worker_(std::move(setup), lvm, *this) {}
 
 Status ServiceLoop::run() {
   internal::ChildEvent ready;
   ready.mutable_ready();
   RETURN_IF_ERROR(channels_.control.send(ready));
-  owner_.resume();
+  worker_.resume();
   postpone_trim();
-  // The first state is sent before any repair.
   RETURN_IF_ERROR(report());
 
   for (;;) {
     const auto next = next_event();
     if (next && *next == Next::kContinue) continue;
-    owner_.finish();
+    worker_.finish();
     return next ? Status{} : std::unexpected(next.error());
   }
 }
@@ -63,18 +83,18 @@ Result<ServiceLoop::Next> ServiceLoop::next_event() {
   std::array<pollfd, 4> polled{{
       {.fd = channels_.control.fd(), .events = POLLIN, .revents = 0},
       {.fd = channels_.server.fd(), .events = POLLIN, .revents = 0},
-      {.fd = owner_.uevents_fd(), .events = POLLIN, .revents = 0},
+      {.fd = worker_.uevents_fd(), .events = POLLIN, .revents = 0},
       {.fd = channels_.signals.get(), .events = POLLIN, .revents = 0},
   }};
-  const auto due = owner_.due();
-  if (::poll(polled.data(), polled.size(), limit_until(due)) < 0) {
+  const auto due = worker_.due();
+  if (::poll(polled.data(), polled.size(), poll_timeout(due)) < 0) {
     if (errno == EINTR) return Next::kContinue;
     return fail_errno(errno, "poll");
   }
-  if (polled[2].revents != 0) owner_.receive_uevents();
+  if (polled[2].revents != 0) worker_.receive_uevents();
   if (signalfd_siginfo info{};
       polled[3].revents != 0 && ::read(polled[3].fd, &info, sizeof info) > 0)
-    owner_.wake();
+    worker_.wake();
   if (polled[0].revents == 0 && polled[1].revents == 0) {
     // If work became due during poll(), the next call does it.
     if (due == 0ms) return work();
@@ -86,12 +106,12 @@ Result<ServiceLoop::Next> ServiceLoop::next_event() {
   // have reported it.
   auto next = drain_control();
   if (next && *next == Next::kContinue && polled[1].revents != 0) next = on_server();
-  // Alternates between requests and other work, so that neither delays the other until its end.
+  // Alternate between requests and background work, so that neither starves the other.
   if (due == 0ms && next && *next == Next::kContinue) return work();
   return next;
 }
 
-int ServiceLoop::limit_until(std::optional<std::chrono::milliseconds> due) const {
+int ServiceLoop::poll_timeout(std::optional<std::chrono::milliseconds> due) const {
   if (due) return static_cast<int>(due->count());
   if (!trim_due_) return -1;
   const auto left =
@@ -100,7 +120,7 @@ int ServiceLoop::limit_until(std::optional<std::chrono::milliseconds> due) const
 }
 
 void ServiceLoop::postpone_trim() {
-  trim_due_ = std::chrono::steady_clock::now() + kRestBeforeTrim;
+  trim_due_ = std::chrono::steady_clock::now() + kIdleBeforeTrim;
 }
 
 void ServiceLoop::trim() {
@@ -112,13 +132,13 @@ void ServiceLoop::trim() {
 
 Result<ServiceLoop::Next> ServiceLoop::work() {
   postpone_trim();
-  if (owner_.work()) RETURN_IF_ERROR(report());
+  if (worker_.work()) RETURN_IF_ERROR(report());
   return Next::kContinue;
 }
 
 Status ServiceLoop::report() {
-  RETURN_IF_ERROR(send_hidden(owner_.hidden()));
-  return send_state(owner_.group().read());
+  RETURN_IF_ERROR(send_hidden(worker_.hidden()));
+  return send_state(worker_.group().read());
 }
 
 Result<ServiceLoop::Next> ServiceLoop::on_control() {
@@ -126,11 +146,11 @@ Result<ServiceLoop::Next> ServiceLoop::on_control() {
   if (!frame) return Next::kStop;
   const internal::ControlFrame& message = frame->message;
   if (message.has_configuration()) {
-    RETURN_IF_ERROR(take_configuration(message.configuration()));
+    RETURN_IF_ERROR(apply_configuration(message.configuration()));
     return Next::kContinue;
   }
   if (!message.has_ping())
-    return fail(Code::kInternal, "unexpected control frame {}",
+    return fail(Code::kInternal, "unexpected message of type {} from the supervisor",
                 static_cast<int>(message.frame_case()));
   internal::ChildEvent event;
   event.mutable_alive()->set_number(message.ping().number());
@@ -148,9 +168,9 @@ Result<ServiceLoop::Next> ServiceLoop::drain_control() {
   }
 }
 
-Status ServiceLoop::take_configuration(const internal::Configuration& configuration) {
+Status ServiceLoop::apply_configuration(const internal::Configuration& configuration) {
   ASSIGN_OR_RETURN(auto catalog, ipc::from_proto(configuration.catalog()));
-  owner_.set_catalog(std::move(catalog));
+  worker_.set_catalog(std::move(catalog));
   internal::ChildEvent event;
   event.mutable_configured()->set_generation(configuration.generation());
   return channels_.control.send(event);
@@ -180,7 +200,7 @@ Result<ServiceLoop::Next> ServiceLoop::handle(const internal::WorkerRequest& req
   else
     reply.mutable_removed();
   *reply.mutable_state() = states_.write(std::move(outcome.state));
-  *reply.mutable_hidden() = to_message(owner_.hidden());
+  *reply.mutable_hidden() = to_message(worker_.hidden());
   // If the server has ended meanwhile, the change is done and the reply is dropped.
   if (!channels_.server.send(event)) return Next::kStop;
   failpoint("worker.replied");
@@ -188,9 +208,9 @@ Result<ServiceLoop::Next> ServiceLoop::handle(const internal::WorkerRequest& req
 }
 
 Result<ServiceLoop::Next> ServiceLoop::on_recover() {
-  owner_.wake();
-  if (owner_.group().access()) return Next::kContinue;
-  if (!owner_.group().refresh_access()) return Next::kContinue;
+  worker_.wake();
+  if (worker_.group().access()) return Next::kContinue;
+  if (!worker_.group().refresh_access()) return Next::kContinue;
   RETURN_IF_ERROR(report());
   return Next::kContinue;
 }
@@ -200,51 +220,51 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
   switch (request.call_case()) {
     case internal::WorkerRequest::kCreate: {
       const auto& call = request.create();
-      return owner_.create({.name = call.name(),
-                            .device_class = call.device_class(),
-                            .option_class = call.option_class(),
-                            .tags = {call.tags().begin(), call.tags().end()},
-                            .size = {call.size_bytes()},
-                            .marks = {call.marks().begin(), call.marks().end()}},
-                           caller);
+      return worker_.create({.name = call.name(),
+                             .device_class = call.device_class(),
+                             .option_class = call.option_class(),
+                             .tags = {call.tags().begin(), call.tags().end()},
+                             .size = {call.size_bytes()},
+                             .mutable_tags = {call.marks().begin(), call.marks().end()}},
+                            caller);
     }
     case internal::WorkerRequest::kSnapshot: {
       const auto& call = request.snapshot();
-      return owner_.snapshot({.name = call.name(),
-                              .device_class = call.device_class(),
-                              .source = call.source(),
-                              .access_type = call.access_type(),
-                              .tags = {call.tags().begin(), call.tags().end()},
-                              .size = {call.size_bytes()},
-                              .marks = {call.marks().begin(), call.marks().end()}},
-                             caller);
+      return worker_.snapshot({.name = call.name(),
+                               .device_class = call.device_class(),
+                               .source = call.source(),
+                               .access_type = call.access_type(),
+                               .tags = {call.tags().begin(), call.tags().end()},
+                               .size = {call.size_bytes()},
+                               .mutable_tags = {call.marks().begin(), call.marks().end()}},
+                              caller);
     }
     case internal::WorkerRequest::kResize:
-      return owner_.resize({.name = request.resize().name(),
-                            .device_class = request.resize().device_class(),
-                            .size = {request.resize().size_bytes()}},
-                           caller);
+      return worker_.resize({.name = request.resize().name(),
+                             .device_class = request.resize().device_class(),
+                             .size = {request.resize().size_bytes()}},
+                            caller);
     case internal::WorkerRequest::kRemove:
-      return owner_.remove(
+      return worker_.remove(
           {.name = request.remove().name(), .device_class = request.remove().device_class()},
           caller);
     case internal::WorkerRequest::kTags: {
       const auto& call = request.tags();
-      return owner_.change_tags({.name = call.name(),
-                                 .device_class = call.device_class(),
-                                 .add = {call.add().begin(), call.add().end()},
-                                 .remove = {call.remove().begin(), call.remove().end()},
-                                 .replace = {call.replace().begin(), call.replace().end()},
-                                 .only_if_blank = call.if_blank()},
-                                caller);
+      return worker_.change_tags({.name = call.name(),
+                                  .device_class = call.device_class(),
+                                  .add = {call.add().begin(), call.add().end()},
+                                  .remove = {call.remove().begin(), call.remove().end()},
+                                  .replace = {call.replace().begin(), call.replace().end()},
+                                  .only_if_blank = call.if_blank()},
+                                 caller);
     }
     case internal::WorkerRequest::kHiddenAcknowledged:
     case internal::WorkerRequest::kRecover:
     case internal::WorkerRequest::CALL_NOT_SET:
       break;
   }
-  return {.volume = fail(Code::kInvalidArgument, "a request without a call"),
-          .state = owner_.group().read()};
+  return {.volume = fail(Code::kInvalidArgument, "worker request has no operation"),
+          .state = worker_.group().read()};
 }
 
 Status ServiceLoop::send_state(model::VgState state) {
@@ -300,14 +320,13 @@ void ServiceLoop::hidden_changed(const std::vector<std::string>& volumes) {
   if (!send_hidden(volumes)) return;
   // The server may not have acknowledged earlier lists yet.
   while (unacknowledged_ > 0) {
-    const auto readable = channels_.server.wait_readable(kHideLimit);
+    const auto readable = channels_.server.wait_readable(kAckTimeout);
     if (!readable || !*readable) return;
     auto frame = channels_.server.receive<internal::WorkerRequest>();
     if (!frame || !*frame) return;
     if ((*frame)->message.has_hidden_acknowledged())
       --unacknowledged_;
     else
-      // A request that arrived during work between requests.
       deferred_.push_back(std::move((*frame)->message));
   }
 }

@@ -1,69 +1,77 @@
-// The worker's loop: one thread, one queue, two channels.
+// The single-threaded main loop of lvmd-worker, the process that changes one volume group (VG).
 //
-// The loop first resumes suspended devices and sends the group's state. Then it handles requests,
-// and between them finishes open intents and repairs volumes. It reads the control channel before
-// each request, so that it plans with the newest configuration. It reads the messages of kernel and
-// udev at once, because their queue is small.
+// The loop handles the requests of lvmd-server and runs background work between them. Before each
+// request, it reads the newest configuration from the supervisor, lvmd's parent process.
 //
-// LVM commits a new volume before the volume is blank. So the loop sends the volume's name to the
-// server before the LVM command, and waits at most 5 s for the acknowledgement. The server hides
-// the volume until the reply.
+// LVM commits a new volume before the volume is wiped, so clients must not see it yet. The loop
+// sends the volume's name to the server before the LVM command and waits at most 5 s for an
+// acknowledgement. The server hides the volume until it receives the response.
 #pragma once
 
 #include <chrono>
+#include <cstdint>
+#include <deque>
+#include <filesystem>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "internal/control.pb.h"
 #include "internal/worker.pb.h"
-#include "lvmd/base/result.hpp"
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/result.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/state_stream.hpp"
-#include "lvmd/volumes/worker/event_sink.hpp"
-#include "lvmd/volumes/worker/volume_group_owner.hpp"
+#include "lvmd/volumes/worker/execution/event_sink.hpp"
+#include "lvmd/volumes/worker/volume_group_worker.hpp"
 
 namespace lvmd::volumes::worker {
+
+// Locks <directory>/<vg>.lock, so that a VG has only one worker (P-RUN-10), and writes this
+// process's ID into it. Closing the descriptor releases the lock. Returns FailedPrecondition
+// immediately if another process holds the lock. The file is never removed, because two processes
+// could then lock different files of the same name.
+[[nodiscard]] Result<UniqueFd> acquire_worker_lock(const std::filesystem::path& directory,
+                                                   std::string_view volume_group);
 
 class ServiceLoop final : private WorkerEventSink {
  public:
   struct Channels {
     ipc::Channel control;
     ipc::Channel server;
-    // A non-blocking signalfd for kErasureSignal.
+    // A non-blocking signalfd for kErasureSignal, by which `lvmd erase-free-space` wakes the
+    // worker.
     UniqueFd signals;
   };
 
-  ServiceLoop(VolumeGroupOwner::Setup setup, lvm::LvmRunner& lvm, Channels channels);
+  ServiceLoop(VolumeGroupWorker::Setup setup, lvm::LvmRunner& lvm, Channels channels);
 
-  // Serves until the supervisor or the server closes its channel. Does not interrupt an LVM
-  // command. An Error if a channel fails in another way. Call once.
+  // Runs until the supervisor or the server closes its channel, but never interrupts an LVM
+  // command. Returns an error if a channel fails in another way. Call it only once.
   [[nodiscard]] Status run();
 
  private:
   enum class Next { kContinue, kStop };
-  // Waits for an event and handles it.
   [[nodiscard]] Result<Next> next_event();
   [[nodiscard]] Result<Next> on_control();
-  // Handles all frames that are in the control channel.
   [[nodiscard]] Result<Next> drain_control();
-  [[nodiscard]] Status take_configuration(const internal::Configuration& configuration);
+  [[nodiscard]] Status apply_configuration(const internal::Configuration& configuration);
   [[nodiscard]] Result<Next> on_server();
 
   [[nodiscard]] Result<Next> handle(const internal::WorkerRequest& request);
-  // Handles the server's message that the group has become usable.
+  // Handles the server's notification that the VG has become usable.
   [[nodiscard]] Result<Next> on_recover();
   [[nodiscard]] ChangeOutcome execute(const internal::WorkerRequest& request);
   [[nodiscard]] Status send_state(model::VgState state);
-  // The timeout for poll(2), in milliseconds; -1: no limit.
-  [[nodiscard]] int limit_until(std::optional<std::chrono::milliseconds> due) const;
+  // Returns the timeout for poll(2) in milliseconds, or -1 for no timeout.
+  [[nodiscard]] int poll_timeout(std::optional<std::chrono::milliseconds> due) const;
   void postpone_trim();
-  // Returns memory to the kernel, if that is due.
+  // Returns free heap memory to the kernel if the worker has been idle long enough.
   void trim();
-  // Does one step of the work between requests, and reports a change to the server.
+  // Runs one step of the background work and reports any change to the server.
   [[nodiscard]] Result<Next> work();
-  // Sends the hidden volumes and the group's current state to the server.
+  // Sends the names of the hidden volumes and the VG's current state to the server.
   [[nodiscard]] Status report();
   [[nodiscard]] Status send_hidden(const std::vector<std::string>& volumes);
 
@@ -76,12 +84,11 @@ class ServiceLoop final : private WorkerEventSink {
 
   std::string volume_group_;
   Channels channels_;
-  // Of channels_.server.
   ipc::StateWriter states_;
-  VolumeGroupOwner owner_;
+  VolumeGroupWorker worker_;
   // Requests that arrived while hidden_changed() waited for an acknowledgement.
   std::deque<internal::WorkerRequest> deferred_;
-  // When free memory is returned to the kernel; absent: it was.
+  // The time of the next trim(). Empty if none is scheduled.
   std::optional<std::chrono::steady_clock::time_point> trim_due_;
   // The number of lists of hidden volumes that the server has not acknowledged.
   int unacknowledged_ = 0;

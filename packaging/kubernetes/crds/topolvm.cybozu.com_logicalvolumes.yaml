@@ -2,8 +2,9 @@
 # equal to topolvm.io_logicalvolumes.yaml.
 #
 # It can be applied over TopoLVM's own definition: it adds fields and removes none. If an existing
-# object breaks a rule below, its finalizers and its status can still be changed: the API server does
-# not check the rule of a field that does not change, and rules for several fields check oldSelf.
+# object breaks a rule below, its finalizers and its status can still be changed: the API server
+# does not check the rule of a field that does not change, and rules for several fields check
+# oldSelf.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,5 +1,5 @@
-# As ../csi, but the driver is topolvm.cybozu.com, TopoLVM's former name, with the objects of the API
-# group of that name. Apply only one of the two. lvmd.yaml on the nodes then has
+# As ../csi, but the driver is topolvm.cybozu.com, TopoLVM's former name, with the objects of the
+# API group of that name. Apply only one of the two. lvmd.yaml on the nodes then has
 # csi: {driver-name: topolvm.cybozu.com}.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -1,7 +1,7 @@
 # Restricts the permissions of rbac.yaml to what csi-controller writes. It can create and delete
-# LogicalVolumes. Of an existing one it can only change the size and the annotation that requests a
-# growth. So a compromised csi-controller cannot report a volume that does not exist, and cannot remove
-# the finalizer of an object whose volume exists.
+# LogicalVolumes. Of an existing one it can only change the size and the annotation that requests an
+# expansion. So a compromised csi-controller cannot report a volume that does not exist, and cannot
+# remove the finalizer of an object whose volume exists.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

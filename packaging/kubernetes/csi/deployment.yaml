@@ -1,4 +1,4 @@
-# csi-controller beside the sidecars of the Kubernetes project. Every replica can answer every call.
+# csi-controller beside the sidecars of the Kubernetes project. Every replica can serve every call.
 # Each kind of sidecar elects a leader, which calls csi-controller in its own pod.
 apiVersion: apps/v1
 kind: Deployment
@@ -92,11 +92,11 @@ spec:
           args:
             - --csi-address=/csi/csi.sock
             - --leader-election
-            # A call waits for the node. One that takes longer is repeated, and continues.
+            # A call waits for the node. After this timeout it is retried, and continues.
             - --timeout=60s
             - --default-fstype=ext4
-            # The volume is for the node that the scheduler has chosen, and for no other. If that node
-            # has no space, the scheduler chooses again.
+            # The volume is for the node that the scheduler has chosen, and for no other. If that
+            # node has no space, the scheduler chooses again.
             - --strict-topology
             - --enable-capacity
             # The owner of the CSIStorageCapacity objects: pod, ReplicaSet, Deployment.
@@ -125,7 +125,7 @@ spec:
             - --csi-address=/csi/csi.sock
             - --leader-election
             - --timeout=60s
-            # Volumes grow while they are in use. Otherwise it would watch all pods of the cluster.
+            # Volumes can be expanded while in use, so csi-resizer need not watch all pods.
             - --handle-volume-inuse-error=false
           securityContext: *unprivileged
           resources: *sidecar

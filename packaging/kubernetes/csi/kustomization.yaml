@@ -1,5 +1,5 @@
 # The controller of lvmd's CSI driver: kubectl apply -k packaging/kubernetes/csi, after
-# packaging/kubernetes. It has no definitions, so that its removal removes no LogicalVolume. See
+# packaging/kubernetes. It has no CRDs, so deleting it deletes no LogicalVolume. See
 # docs/kubernetes.md, "CSI driver".
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -4,6 +4,6 @@ metadata:
   name: lvmd-csi
   labels:
     app.kubernetes.io/part-of: lvmd
-    # Unlike the pods of lvmd-reconciler, the pods here need nothing of their node. So they have a
+    # Unlike the pods of lvmd-reconciler, the pods here need no access to their node. So they have a
     # namespace of their own, in which the API server refuses every pod with more rights.
     pod-security.kubernetes.io/enforce: restricted

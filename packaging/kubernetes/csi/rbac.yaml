@@ -1,6 +1,6 @@
 # The service account of csi-controller and its sidecars, which run in one pod, and its permissions.
-# It can read no secret and no pod of another namespace. admission-policy.yaml restricts the writes to
-# LogicalVolumes.
+# It can read no secret and no pod of another namespace. admission-policy.yaml restricts the writes
+# to LogicalVolumes.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -58,7 +58,7 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
     verbs: [get, list, watch, update]
-  # csi-resizer reports the growth.
+  # csi-resizer reports the expansion.
   - apiGroups: [""]
     resources: [persistentvolumeclaims/status]
     verbs: [patch]

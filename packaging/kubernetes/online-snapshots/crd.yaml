@@ -1,5 +1,5 @@
-# SnapshotBackupStorage: a location for backups of snapshots, and the secret with its credentials. Only
-# for online snapshots.
+# SnapshotBackupStorage: a location for backups of snapshots, and the secret with its credentials.
+# Only for online snapshots.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,5 +1,5 @@
-# The namespace of the storages and their secrets. The reconciler can read every secret in it, so do not
-# put other secrets there.
+# The namespace of the storages and their secrets. The reconciler can read every secret in it, so do
+# not put other secrets there.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -23,8 +23,8 @@ class ForbiddenLinks(Check):
     """The check itself, on a program that links a forbidden library."""
 
     def found(self, name: str, *libraries: str) -> list[str]:
-        with tempfile.TemporaryDirectory() as folder:
-            program = Path(folder) / name
+        with tempfile.TemporaryDirectory() as directory:
+            program = Path(directory) / name
             subprocess.run(
                 ["g++", "-x", "c++", "-", "-o", program, "-Wl,--no-as-needed", *libraries],
                 input="int main() {}", check=True, text=True,

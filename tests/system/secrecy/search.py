@@ -49,7 +49,7 @@ def in_processes(wanted: Sequence[bytes], processes: Path, without: Sequence[str
 
 
 def in_files(wanted: Sequence[bytes], folder: Path) -> Iterator[str]:
-    """Regular files below the folder, on any file system. Does not follow symlinks."""
+    """Regular files below the directory, on any file system. Does not follow symlinks."""
     for path, folders, files in os.walk(folder):
         folders.sort()
         for name in sorted(files):

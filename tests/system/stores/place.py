@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from typing import Protocol
 
-# Outside of the folders to which lvmd may write, because cases search those for secrets.
+# Outside of the directories to which lvmd may write, because cases search those for secrets.
 FOLDER = "/srv/stores"
 
 
@@ -17,7 +17,7 @@ class Place(Protocol):
         ...
 
     def write(self, path: str, content: str) -> None:
-        """Creates or replaces a file, and the folders above it."""
+        """Creates or replaces a file, and the directories above it."""
         ...
 
 

@@ -1,4 +1,4 @@
-"""An S3 server: versitygw, with a bucket in a folder. Without TLS."""
+"""An S3 server: versitygw, with a bucket in a directory. Without TLS."""
 
 from __future__ import annotations
 

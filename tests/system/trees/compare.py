@@ -8,7 +8,7 @@ second prints the compared properties, a line for each name, for the comparison 
 another machine. The comparison is independent of the program that made RIGHT from LEFT. It compares
 the names of the files and, of each file, the kind, mode, owner, group, time of modification in ns,
 size and content, a symlink's target, a device's numbers, all extended attributes (including ACLs
-and capabilities), which names are one file, and, roughly, holes. It also compares the given folders
+and capabilities), which names are one file, and, roughly, holes. It also compares the given directories
 themselves, except the files that mke2fs creates there.
 """
 

@@ -155,7 +155,7 @@ def _owners(root: Path) -> None:
 
 
 def _times(root: Path) -> None:
-    """From the innermost names outwards, because creating a file in a folder changes the folder's
+    """From the innermost names outwards, because creating a file in a directory changes the directory's
     time."""
     count = 0
     for folder, folders, files in os.walk(os.fsencode(root), topdown=False):

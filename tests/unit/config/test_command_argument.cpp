@@ -1,6 +1,6 @@
 #include <string>
 
-#include "lvmd/config/command_argument.hpp"
+#include "lvmd/config/option_rules.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::config;
@@ -16,8 +16,8 @@ TEST_CASE("arguments that LVM would split are rejected [P-CFG-21]", "[config]") 
   const auto [argument, message] = GENERATE_COPY(table<std::string, std::string>({
       {"", "is empty"},
       {"--type raid1",
-       "\"--type raid1\" contains a blank: write each argument as a separate list item"},
-      {" ", "\" \" contains a blank: write each argument as a separate list item"},
+       "\"--type raid1\" contains a space: write each argument as a separate list item"},
+      {" ", "\" \" contains a space: write each argument as a separate list item"},
       {"a\tb", "\"a\tb\"" + not_printable},
       {"a\n", "\"a\n\"" + not_printable},
       {"\x7f", "\"\x7f\"" + not_printable},

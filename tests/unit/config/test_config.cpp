@@ -6,7 +6,7 @@
 
 using lvmd::config::Config;
 
-TEST_CASE("the read-only socket is in the folder of the full socket", "[config]") {
+TEST_CASE("the read-only socket is in the directory of the full socket", "[config]") {
   const auto [path, read_only] = GENERATE(table<std::string, std::string>({
       {"/run/topolvm/lvmd.sock", "/run/topolvm/lvmd-ro.sock"},
       {"/lvmd.sock", "/lvmd-ro.sock"},

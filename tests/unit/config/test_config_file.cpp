@@ -29,7 +29,7 @@ TEST_CASE("a file with only the required keys has the documented defaults", "[co
 
 TEST_CASE("a leading nsenter is dropped, because lvmd runs on the host [P-CFG-29]", "[config]") {
   const std::string nsenter = "lvm-command-prefix: [/bin/nsenter, -m, -t, '1'";
-  CHECK(config_of(with(nsenter + ", /usr/sbin/lvm]\n")).is_native());
+  CHECK(config_of(with(nsenter + ", /usr/sbin/lvm]\n")).uses_lvm_library());
   CHECK(config_of(with(nsenter + ", --, /opt/lvm, -q]\n")).lvm_command_prefix ==
         std::vector<std::string>{"/opt/lvm", "-q"});
   CHECK(config_of(with(nsenter + ", env, A=b, /sbin/lvm]\n")).lvm_command_prefix ==
@@ -46,7 +46,7 @@ TEST_CASE("the socket's path is absolute and short enough for both sockets [P-CF
   const auto [path, reason] = GENERATE_COPY(table<std::string, std::string>({
       {"lvmd.sock", "\"lvmd.sock\" must be an absolute path of a file"},
       {"/run/", "\"/run/\" must be an absolute path of a file"},
-      {longest + "x", "\"" + longest + "x\" has 105 bytes, at most 104 fit a socket's address"},
+      {longest + "x", "\"" + longest + "x\" has 105 bytes, at most 104 are allowed"},
       {"\"/run/a\\0b\"", "contains a control character"},
       {"[a]", "expected text, found a list"},
   }));
@@ -70,9 +70,9 @@ TEST_CASE("TopoLVM's default command prefix, in any form, means native [P-CFG-29
 TEST_CASE("another command prefix is put before each lvm command [P-EXT-1]", "[config]") {
   const Config config = config_of(with("lvm-command-prefix:\n- /sbin/lvm\n"));
   CHECK(config.lvm_command_prefix == Words{"/sbin/lvm"});
-  CHECK_FALSE(config.is_native());
+  CHECK_FALSE(config.uses_lvm_library());
   CHECK(error_of(with("lvm-command-prefix: ['', lvm]\n")) ==
-        "lvmd.yaml:4: lvm-command-prefix: the first item is empty, it must be a program");
+        "lvmd.yaml:4: lvm-command-prefix: the first item is empty, but must name a program");
 }
 
 TEST_CASE("unknown keys are warnings at every level, with the nearest known key [P-CFG-3]",
@@ -142,7 +142,7 @@ TEST_CASE("an unreadable file is an error with its name and the reason", "[confi
   REQUIRE_FALSE(missing.has_value());
   CHECK(missing.error() == lvmd::make_error(lvmd::Code::kNotFound,
                                             "/nonexistent/lvmd.yaml: No such file or directory"));
-  const auto folder = load_config("/");
-  REQUIRE_FALSE(folder.has_value());
-  CHECK(folder.error().message == "/: Is a directory");
+  const auto directory = load_config("/");
+  REQUIRE_FALSE(directory.has_value());
+  CHECK(directory.error().message == "/: Is a directory");
 }

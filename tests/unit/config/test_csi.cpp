@@ -66,7 +66,7 @@ TEST_CASE("the name of a driver has at most 63 characters [P-CFG-61]", "[config]
   CHECK(error_of(csi_with("  kubelet-root: /k\n  driver-name: " + std::string(63, 'a') + "\n")) ==
         "no error");
   CHECK(error_of(csi_with("  kubelet-root: /k\n  driver-name: " + std::string(64, 'a') + "\n"))
-            .find("must be at most 63 of the characters") != std::string::npos);
+            .find("subdomain name of at most 63 characters") != std::string::npos);
 }
 
 TEST_CASE("kubelet's root is a plain path, other than / [P-CFG-63]", "[config]") {
@@ -82,7 +82,7 @@ TEST_CASE("the paths of both sockets fit a socket's address [P-CFG-63]", "[confi
   // "/plugins_registry/lvmd-topolvm.io-reg.sock" has 42 bytes.
   CHECK(error_of(csi_with("  kubelet-root: /" + std::string(64, 'k') + "\n")) == "no error");
   const std::string error = error_of(csi_with("  kubelet-root: /" + std::string(65, 'k') + "\n"));
-  CHECK(error.find("108 bytes long, at most 107 fit a socket's address") != std::string::npos);
+  CHECK(error.find("108 bytes, at most 107 are allowed") != std::string::npos);
 }
 
 TEST_CASE("the number of volumes is a whole number up to a million [P-CFG-64]", "[config]") {

@@ -219,7 +219,8 @@ TEST_CASE("stripe-size of another form is rejected [P-CFG-20]", "[config]") {
   }));
   CHECK(error_of(with_line("stripe-size: " + size)) ==
         "lvmd.yaml:4: device-classes[0].stripe-size: \"" + shown +
-            "\" must be digits and one of k, m, g, t, p, e, b, s");
+            "\" must be a whole number with an optional unit (k, m, g, t, p, e, b or s), such as "
+            "64k");
 }
 
 TEST_CASE("stripe-size without digits or without stripe is ignored [P-CFG-20]", "[config]") {
@@ -233,7 +234,7 @@ TEST_CASE("stripe-size without digits or without stripe is ignored [P-CFG-20]", 
   CHECK(no_stripe.config.catalog.device_classes[0].stripe_size.empty());
   CHECK(no_stripe.warnings ==
         std::vector<std::string>{
-            "lvmd.yaml:4: device-classes[0].stripe-size: is ignored without stripe"});
+            "lvmd.yaml:4: device-classes[0].stripe-size: is ignored because stripe is not set"});
 
   CHECK(class_of(with_line("stripe-size: ''")).stripe_size.empty());
 }
@@ -243,7 +244,7 @@ TEST_CASE("lvcreate-options are arguments, each reported at its place [P-CFG-21]
         std::vector<std::string>{"--type=raid1", "-m", "1"});
   CHECK(class_of(with_line("lvcreate-options: []")).lvcreate_options.empty());
   CHECK(error_of(with_line("lvcreate-options:\n  - -m\n  - --type raid1")) ==
-        "lvmd.yaml:6: device-classes[0].lvcreate-options[1]: \"--type raid1\" contains a blank: "
+        "lvmd.yaml:6: device-classes[0].lvcreate-options[1]: \"--type raid1\" contains a space: "
         "write each argument as a separate list item");
   CHECK(error_of(with_line("lvcreate-options: --nosync")) ==
         "lvmd.yaml:4: device-classes[0].lvcreate-options: expected a list, found the text "

@@ -1,7 +1,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/config/nearest_key.hpp"
+#include "lvmd/config/mapping.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using lvmd::config::nearest_key;

@@ -56,7 +56,7 @@ TEST_CASE("of two option classes with one name, the later is used [P-CFG-27]", "
 TEST_CASE("options of option classes are checked as those of device classes [P-CFG-28]",
           "[config]") {
   CHECK(error_of(with_one_class("lvcreate-option-classes:\n- name: a\n  options: ['-m 1']\n")) ==
-        "lvmd.yaml:6: lvcreate-option-classes[0].options[0]: \"-m 1\" contains a blank: write "
+        "lvmd.yaml:6: lvcreate-option-classes[0].options[0]: \"-m 1\" contains a space: write "
         "each argument as a separate list item");
   CHECK(config_of(
             with_one_class("lvcreate-option-classes:\n- {name: a, options: [-i, 2, -I, 64k]}\n"))

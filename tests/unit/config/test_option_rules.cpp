@@ -71,7 +71,7 @@ TEST_CASE("a thin class accepts the type thin, but no PVs [P-CFG-40]", "[config]
 TEST_CASE("options with a doubtful effect are warnings [P-CFG-41, P-CFG-42]", "[config]") {
   const auto [words, reason] = GENERATE(table<std::string, std::string>({
       {"--reportformat=json", "has no effect"},
-      {"--nolocking", "allows other programs to change the volume group"},
+      {"--nolocking", "allows other processes to change the volume group"},
       {"--noudevsync", "allows a call to return before the volume's device node exists"},
       {"--nonsense", "--nonsense is unknown to lvmd, or lacks its value"},
       {"--stripe=2", "--stripe=2 is unknown to lvmd, or lacks its value"},

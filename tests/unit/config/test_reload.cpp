@@ -40,7 +40,7 @@ TEST_CASE("a reload applies the classes of the file [P-RELOAD-1]", "[config]") {
   CHECK(reload->warnings.empty());
   CHECK(reload->config.volume_groups() == std::vector<std::string>{"vg0", "vg2"});
   CHECK(describe_change(running().catalog, reload->config.catalog) ==
-        "device classes: ssd changed, new new, old gone");
+        "device classes: ssd changed, new added, old removed");
 }
 
 TEST_CASE(

@@ -21,14 +21,14 @@ TEST_CASE("the default mount root is /run/lvmd/mounts [P-CFG-50]", "[config]") {
   CHECK(config_of(with_roots("[]")).mount_roots == standard);
   CHECK(config_of(with_roots("[/srv/volumes, /mnt/a b]")).mount_roots ==
         std::vector<std::string>{"/srv/volumes", "/mnt/a b"});
-  // One name is a prefix of the other, but the folders are siblings.
+  // One name is a prefix of the other, but the directories are siblings.
   CHECK(config_of(with_roots("[/srv/a, /srv/ab]")).mount_roots.size() == 2);
 }
 
 TEST_CASE("a mount root is a plain absolute path, not /, and not nested [P-CFG-50]", "[config]") {
   const std::string plain = "must be an absolute path without empty, \".\" and \"..\" parts";
   const auto [list, place, reason] = GENERATE_COPY(table<std::string, std::string, std::string>({
-      {"[/]", "[0]", "\"/\" is the root of the host: use a folder below it"},
+      {"[/]", "[0]", "\"/\" is the root of the host: use a directory below it"},
       {"[srv]", "[0]", "\"srv\" " + plain},
       {"['']", "[0]", "\"\" " + plain},
       {"[/srv/]", "[0]", "\"/srv/\" " + plain},

@@ -3,7 +3,7 @@
 #include <limits>
 #include <string>
 
-#include "lvmd/config/scalar.hpp"
+#include "lvmd/config/node.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::config;
@@ -77,8 +77,8 @@ TEST_CASE("not-a-number is a number in YAML", "[config]") {
 
 TEST_CASE("only the canonical spelling of a value is shown as written", "[config]") {
   for (const char* const text : {"ssd", "true", "false", "0", "123", "1.5", "-1.5", ""})
-    CHECK(is_shown_as_written(resolve_plain(text), text));
+    CHECK(is_canonical_spelling(resolve_plain(text), text));
   for (const char* const text :
        {"yes", "True", "n", "010", "0x10", "+1", "1_0", "1.50", "1e3", "1.0", ".5", ".inf", "-0"})
-    CHECK_FALSE(is_shown_as_written(resolve_plain(text), text));
+    CHECK_FALSE(is_canonical_spelling(resolve_plain(text), text));
 }

@@ -49,7 +49,7 @@ TEST_CASE("restic is the absolute path of a program [P-CFG-51]", "[config]") {
         std::string::npos);
 }
 
-TEST_CASE("folders for local repositories follow the rules for roots [P-CFG-52]", "[config]") {
+TEST_CASE("directories for local repositories follow the rules for roots [P-CFG-52]", "[config]") {
   const std::string list = GENERATE(as<std::string>{}, "[/]", "[srv]", "[/srv/../etc]", "[/srv/]",
                                     "[/srv, /srv/backups]", "[/srv, /srv]");
   CAPTURE(list);

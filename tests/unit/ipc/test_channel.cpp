@@ -114,7 +114,8 @@ TEST_CASE("a frame that is too long or malformed is rejected", "[channel]") {
     write_raw(a, std::string{"\x02\x00\x00\x00\xff\xff", 6});
     const auto received = b.receive<ControlFrame>();
     REQUIRE_FALSE(received);
-    CHECK(received.error().message == "a frame of 2 bytes is not a lvmd.internal.ControlFrame");
+    CHECK(received.error().message ==
+          "a frame of 2 bytes is not a valid lvmd.internal.ControlFrame message");
   }
 }
 

@@ -66,7 +66,7 @@ model::VolumeGroup full_group() {
                                 .missing = true}},
           .logical_volumes = {thin, pool},
           .source = model::StateSource::kReport,
-          .copies = {.longest_text = {5000},
+          .copies = {.max_text_size = {5000},
                      .free = {100},
                      .damaged = std::vector<std::string>{"/dev/vdb: torn"}},
           .unmonitored_pools = std::vector<std::string>{"pool"}};

@@ -2,8 +2,8 @@
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
-using model::KubeletTarget;
-using model::TargetKind;
+using filesystem::KubeletTarget;
+using filesystem::TargetKind;
 
 TEST_CASE("a target of kubelet is the same after its conversion [P-CSI-30]", "[ipc]") {
   const std::string hash(64, 'a');
@@ -15,7 +15,7 @@ TEST_CASE("a target of kubelet is the same after its conversion [P-CSI-30]", "[i
     CHECK(ipc::from_proto(ipc::to_proto(target)) == target);
   }
   const auto root =
-      ipc::from_proto(ipc::to_proto(model::KubeletRoot{.path = "/k", .driver = "topolvm.io"}));
+      ipc::from_proto(ipc::to_proto(filesystem::KubeletRoot{.path = "/k", .driver = "topolvm.io"}));
   CHECK(root.path == "/k");
   CHECK(root.driver == "topolvm.io");
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "lvmd/ipc/wipe.hpp"
+#include "lvmd/ipc/channel.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;

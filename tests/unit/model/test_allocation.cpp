@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/model/allocation.hpp"
+#include "lvmd/model/capacity/available.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
@@ -27,7 +27,8 @@ std::vector<FreeAreas> areas(const Pvs& pvs) {
 using Rows = std::pair<std::uint64_t, std::uint64_t>;
 
 Rows rows(const Pvs& pvs, const Layout& layout, Bytes extent = kExtent) {
-  return {certain_rows(areas(pvs), layout, extent), possible_rows(areas(pvs), layout, extent)};
+  return {guaranteed_extents_per_area(areas(pvs), layout, extent),
+          max_extents_per_area(areas(pvs), layout, extent)};
 }
 
 }  // namespace

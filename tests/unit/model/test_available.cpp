@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/model/available.hpp"
+#include "lvmd/model/capacity/available.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
@@ -57,17 +57,17 @@ TEST_CASE("the certain size holds for each choice of PVs for the stripes [P-AVAI
           {{9, 3, 3, 3}, 2, 10},
       }));
   CAPTURE(free, stripes);
-  CHECK(certain_size(group_with_free(free), with_stripes(stripes)) ==
+  CHECK(guaranteed_size(group_with_free(free), with_stripes(stripes)) ==
         Bytes{extents * kExtentBytes});
 }
 
 TEST_CASE("PVs that are missing or not allocatable do not count [P-AVAIL-3]", "[model]") {
   VolumeGroup group = group_with_free({10, 6, 2});
   group.physical_volumes[0].missing = true;
-  CHECK(certain_size(group, with_stripes(0)) == Bytes{8 * kExtentBytes});
+  CHECK(guaranteed_size(group, with_stripes(0)) == Bytes{8 * kExtentBytes});
   group.physical_volumes[1].allocatable = false;
-  CHECK(certain_size(group, with_stripes(0)) == Bytes{2 * kExtentBytes});
-  CHECK(certain_size(group, with_stripes(2)) == Bytes{0});
+  CHECK(guaranteed_size(group, with_stripes(0)) == Bytes{2 * kExtentBytes});
+  CHECK(guaranteed_size(group, with_stripes(2)) == Bytes{0});
 }
 
 TEST_CASE("a thick class offers the certain size less spare, at least 0 [P-AVAIL-1]", "[model]") {
@@ -210,9 +210,9 @@ TEST_CASE("a pool at or above a high-water mark provisions nothing more [P-THIN-
 
 TEST_CASE("growth in several areas is limited by what all PVs can give", "[model]") {
   const VolumeGroup group = group_with_free({10, 6, 4});
-  CHECK(possible_size(group, {}) == Bytes{20 * kExtentBytes});
-  CHECK(possible_size(group, {.stripes = 2}) == Bytes{20 * kExtentBytes});
-  CHECK(possible_size(group, {.stripes = 2, .parity = 1}) == Bytes{8 * kExtentBytes});
-  CHECK(possible_size(group, {.stripes = 4}) == Bytes{0});
-  CHECK(possible_size(group_with_free({10, 2}), {.copies = 2}) == Bytes{2 * kExtentBytes});
+  CHECK(max_possible_size(group, {}) == Bytes{20 * kExtentBytes});
+  CHECK(max_possible_size(group, {.stripes = 2}) == Bytes{20 * kExtentBytes});
+  CHECK(max_possible_size(group, {.stripes = 2, .parity = 1}) == Bytes{8 * kExtentBytes});
+  CHECK(max_possible_size(group, {.stripes = 4}) == Bytes{0});
+  CHECK(max_possible_size(group_with_free({10, 2}), {.copies = 2}) == Bytes{2 * kExtentBytes});
 }

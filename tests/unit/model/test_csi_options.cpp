@@ -5,12 +5,13 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/model/csi_options.hpp"
-#include "lvmd/model/mount_rules.hpp"
+#include "lib/fs_types/mount_options.hpp"
+#include "lvmd/filesystem/paths/mount_rules.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
-using namespace lvmd::model;
+using namespace lvmd::fs_types;
+using namespace lvmd::filesystem;
 
 namespace {
 
@@ -49,13 +50,13 @@ TEST_CASE("no options are valid options of a CSI volume", "[model]") {
 TEST_CASE("options of CSI volumes are of a place or of the file system", "[model]") {
   CHECK(parse_csi_options(Flags{"noatime", "data=journal", "nosuid", "commit=30", "lazytime"},
                           "ext4") ==
-        CsiOptions{.place = {"noatime", "nosuid"},
+        CsiOptions{.per_mount = {"noatime", "nosuid"},
                    .file_system = {"data=journal", "commit=30", "lazytime"}});
   const std::string fs_type = GENERATE("ext4", "xfs", "btrfs", "");
   CAPTURE(fs_type);
   for (const char* const option :
        {"noatime", "nodiratime", "relatime", "strictatime", "noexec", "nosuid", "nodev"})
-    CHECK(parse_csi_options(Flags{option}, fs_type) == CsiOptions{.place = {option}});
+    CHECK(parse_csi_options(Flags{option}, fs_type) == CsiOptions{.per_mount = {option}});
   for (const char* const option : {"lazytime", "sync", "dirsync", "discard", "nodiscard"})
     CHECK(is_of_file_system(option, fs_type));
   CHECK(parse_csi_options(Flags{"ro"}, fs_type) == CsiOptions{.read_only = true});
@@ -63,7 +64,7 @@ TEST_CASE("options of CSI volumes are of a place or of the file system", "[model
 }
 
 TEST_CASE("a CSI volume may have every option of MountService", "[model]") {
-  for (const std::string_view option : kPlaceOptions)
+  for (const std::string_view option : kPerMountOptions)
     CHECK(parse_csi_options(Flags{std::string{option}}, "ext4"));
   for (const std::string_view option : kFileSystemOptions)
     CHECK(parse_csi_options(Flags{std::string{option}}, "ext4"));
@@ -196,11 +197,11 @@ TEST_CASE("options are read as by mount(8): the later one wins [P-CSI-44]", "[mo
       {"defaults,nofail,_netdev,auto,x-systemd.automount,X-team,X-mount.mkdir=0700,,", {}},
       {"ro,rw", {}},
       {"rw,ro,ro", {.read_only = true}},
-      {"noatime,noatime", {.place = {"noatime"}}},
-      {"noatime,strictatime", {.place = {"strictatime"}}},
-      {"noatime,norelatime", {.place = {"noatime"}}},
+      {"noatime,noatime", {.per_mount = {"noatime"}}},
+      {"noatime,strictatime", {.per_mount = {"strictatime"}}},
+      {"noatime,norelatime", {.per_mount = {"noatime"}}},
       {"noatime,atime,nosuid,suid,sync,async,lazytime,nolazytime", {}},
-      {"user,exec", {.place = {"nosuid", "nodev"}}},
+      {"user,exec", {.per_mount = {"nosuid", "nodev"}}},
       {"discard,nodiscard,discard", {.file_system = {"nodiscard", "discard"}}},
       {"context=a:b:c,context=d:e:f", {.context = "d:e:f"}},
       {"defcontext=a:b:c", {.file_system = {"defcontext=\"a:b:c\""}}},
@@ -217,7 +218,7 @@ TEST_CASE("options of CSI volumes that go together are accepted", "[model]") {
   CHECK(
       parse_csi_options(Flags{"ro", "noatime", "nodiratime", "nosuid", "nodev", "noexec"}, "xfs") ==
       CsiOptions{.read_only = true,
-                 .place = {"noatime", "nodiratime", "nosuid", "nodev", "noexec"}});
+                 .per_mount = {"noatime", "nodiratime", "nosuid", "nodev", "noexec"}});
   CHECK(parse_csi_options(Flags{"strictatime", "nodiratime", "sync", "dirsync", "lazytime"},
                           "btrfs"));
 }
@@ -225,7 +226,7 @@ TEST_CASE("options of CSI volumes that go together are accepted", "[model]") {
 TEST_CASE("kubelet's SELinux context may have commas between its quotes", "[model]") {
   const std::string label = "system_u:object_r:container_file_t:s0:c1,c25";
   CHECK(parse_csi_options(Flags{"noatime", "context=\"" + label + "\""}, "ext4") ==
-        CsiOptions{.place = {"noatime"}, .context = label});
+        CsiOptions{.per_mount = {"noatime"}, .context = label});
   CHECK(parse_csi_options(Flags{"context=system_u:object_r:nfs_t:s0"}, "xfs") ==
         CsiOptions{.context = "system_u:object_r:nfs_t:s0"});
   CHECK(parse_csi_options(Flags{"context=\"a:b:c:s0-s15:c0.c1023\""}, "btrfs")->context ==
@@ -247,7 +248,7 @@ TEST_CASE("kubelet's SELinux context may have commas between its quotes", "[mode
 
 TEST_CASE("a flag may have several options, separated by commas", "[model]") {
   const CsiOptions expected{.read_only = true,
-                            .place = {"noatime", "nodiratime", "nosuid"},
+                            .per_mount = {"noatime", "nodiratime", "nosuid"},
                             .file_system = {"data=journal", "commit=30"}};
   CHECK(parse_csi_options(
             Flags{"noatime", "data=journal", "nodiratime", "ro", "commit=30", "nosuid"}, "ext4") ==
@@ -259,7 +260,7 @@ TEST_CASE("a flag may have several options, separated by commas", "[model]") {
 }
 
 TEST_CASE("only a comma outside quotes separates options", "[model]") {
-  const CsiOptions expected{.place = {"noatime", "nosuid"}, .context = "a:b:c:s0:c1,c25"};
+  const CsiOptions expected{.per_mount = {"noatime", "nosuid"}, .context = "a:b:c:s0:c1,c25"};
   CHECK(parse_csi_options(Flags{"noatime,context=\"a:b:c:s0:c1,c25\",nosuid"}, "xfs") == expected);
   CHECK(parse_csi_options(Flags{"context=\"a:b:c:s0:c1,c25\",noatime,nosuid"}, "xfs") == expected);
   CHECK(parse_csi_options(Flags{"noatime,nosuid,context=\"a:b:c:s0:c1,c25\""}, "xfs") == expected);

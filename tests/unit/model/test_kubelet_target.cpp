@@ -2,11 +2,12 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/model/kubelet_target.hpp"
+#include "lvmd/filesystem/paths/kubelet_target.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::model;
+using namespace lvmd::filesystem;
 
 namespace {
 
@@ -40,11 +41,11 @@ Result<KubeletTarget> parse_target(const std::string& path) {
   return parse_kubelet_target("target_path", path, kKubelet);
 }
 
-// True if parsing gives exactly this target, and its place is the path again.
+// True if parsing gives exactly this target, and its MountTarget is the path again.
 bool is_parsed(const std::string& path, const KubeletTarget& target) {
   const auto parsed = parse_target(path);
   return parsed && *parsed == target && check_kubelet_target(target).has_value() &&
-         path_of(place_of(target, kKubelet)) == path;
+         path_of(mount_target_of(target, kKubelet)) == path;
 }
 
 void check_target_refused(const std::string& path, const KubeletRoot& root = kKubelet) {
@@ -53,8 +54,8 @@ void check_target_refused(const std::string& path, const KubeletRoot& root = kKu
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kInvalidArgument);
   CHECK(refused.error().reason == "INVALID_TARGET");
-  CHECK(refused.error().message.find("target_path \"" + path + "\" must be a path of kubelet: ") ==
-        0);
+  CHECK(refused.error().message.find("target_path \"" + path +
+                                     "\" must be a kubelet target path: ") == 0);
 }
 
 }  // namespace
@@ -64,21 +65,22 @@ TEST_CASE("the four forms of kubelet's targets are parsed and formed again", "[m
   CHECK(is_parsed(block_staging("pvc-1"), {TargetKind::kBlockStaging, "pvc-1", ""}));
   CHECK(is_parsed(pod_device("pvc-1", kPodUid), {TargetKind::kPodDevice, "pvc-1", kPodUid}));
   CHECK(is_parsed(pod_mount(kPodUid, "pvc-1"), {TargetKind::kPodMount, "pvc-1", kPodUid}));
-  CHECK(place_of({TargetKind::kPodMount, "pvc-1", "uid"}, kKubelet) ==
-        MountPlace{"/var/lib/kubelet/pods",
-                   {"uid", "volumes", "kubernetes.io~csi", "pvc-1", "mount"}});
+  CHECK(mount_target_of({TargetKind::kPodMount, "pvc-1", "uid"}, kKubelet) ==
+        MountTarget{"/var/lib/kubelet/pods",
+                    {"uid", "volumes", "kubernetes.io~csi", "pvc-1", "mount"}});
 }
 
 TEST_CASE("a refused target of kubelet names the field, the path and the forms", "[model]") {
   const auto refused = parse_target("/srv/data");
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().message ==
-        "target_path \"/srv/data\" must be a path of kubelet: "
-        "/var/lib/kubelet/plugins/kubernetes.io/csi/topolvm.io/HASH/globalmount, "
-        "/var/lib/kubelet/plugins/kubernetes.io/csi/volumeDevices/staging/PV, "
-        "/var/lib/kubelet/pods/POD/volumes/kubernetes.io~csi/PV/mount, "
-        "/var/lib/kubelet/plugins/kubernetes.io/csi/volumeDevices/publish/PV/POD; "
-        "HASH is 64 of 0-9 and a-f, PV the name of a PersistentVolume, POD the UID of a pod");
+  CHECK(
+      refused.error().message ==
+      "target_path \"/srv/data\" must be a kubelet target path: "
+      "/var/lib/kubelet/plugins/kubernetes.io/csi/topolvm.io/HASH/globalmount, "
+      "/var/lib/kubelet/plugins/kubernetes.io/csi/volumeDevices/staging/PV, "
+      "/var/lib/kubelet/pods/POD/volumes/kubernetes.io~csi/PV/mount, "
+      "/var/lib/kubelet/plugins/kubernetes.io/csi/volumeDevices/publish/PV/POD; "
+      "HASH is 64 lower-case hex digits, PV the name of a PersistentVolume, POD the UID of a pod");
   CHECK(refused.error().metadata == std::vector<std::pair<std::string, std::string>>{
                                         {"field", "target_path"}, {"value", "/srv/data"}});
 }
@@ -186,7 +188,7 @@ TEST_CASE("below a root that is not a plain path there is no target of kubelet",
   const KubeletRoot other{.path = "/mnt/k0s/kubelet root", .driver = "topolvm.io"};
   const auto parsed = parse_kubelet_target("target_path", other.path + below, other);
   REQUIRE(parsed);
-  CHECK(path_of(place_of(*parsed, other)) == other.path + below);
+  CHECK(path_of(mount_target_of(*parsed, other)) == other.path + below);
   // A driver's name that the configuration does not accept cannot add parts to the path.
   for (const char* const driver : {"", ".", "..", "a/b", "topolvm.io/"})
     check_target_refused(staging(kHash, driver), {.path = "/var/lib/kubelet", .driver = driver});
@@ -221,10 +223,10 @@ TEST_CASE("the parts of a target of kubelet are checked alone, too", "[model]") 
 }
 
 TEST_CASE("the driver makes the targets of pods, kubelet those of staging", "[model]") {
-  CHECK(is_made_by_driver(TargetKind::kPodMount));
-  CHECK(is_made_by_driver(TargetKind::kPodDevice));
-  CHECK_FALSE(is_made_by_driver(TargetKind::kStaging));
-  CHECK_FALSE(is_made_by_driver(TargetKind::kBlockStaging));
+  CHECK(is_created_by_driver(TargetKind::kPodMount));
+  CHECK(is_created_by_driver(TargetKind::kPodDevice));
+  CHECK_FALSE(is_created_by_driver(TargetKind::kStaging));
+  CHECK_FALSE(is_created_by_driver(TargetKind::kBlockStaging));
 }
 
 TEST_CASE("kubelet's own mount of a device is found by its path, but is no target", "[model]") {

@@ -1,6 +1,6 @@
 #include <string>
 
-#include "lvmd/model/mapped_name.hpp"
+#include "lvmd/model/names.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
@@ -12,8 +12,8 @@ TEST_CASE("hyphens inside names are doubled, and parsed back [P-MOUNT-3]", "[mod
       {"vg-", "lv", "vg---lv"},
       {"a--b", "c", "a----b-c"},
   }));
-  CHECK(mapped_name(group, volume) == name);
-  const auto parsed = parse_mapped_name(name);
+  CHECK(dm_device_name(group, volume) == name);
+  const auto parsed = parse_dm_device_name(name);
   REQUIRE(parsed);
   CHECK(*parsed == VolumeName{group, volume});
 }
@@ -22,5 +22,5 @@ TEST_CASE("a name that does not consist of group and volume is rejected", "[mode
   const std::string name =
       GENERATE("", "vg", "vg-", "-lv", "vg--lv", "vg-lv-real", "vg-pool-tpool");
   CAPTURE(name);
-  CHECK_FALSE(parse_mapped_name(name));
+  CHECK_FALSE(parse_dm_device_name(name));
 }

@@ -1,5 +1,5 @@
-#include "lvmd/model/available.hpp"
-#include "lvmd/model/metadata_space.hpp"
+#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/capacity/metadata_space.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
@@ -11,7 +11,7 @@ VolumeGroup group_with_space(std::uint64_t longest, std::uint64_t free) {
   return {.name = "vg",
           .extent_size = {4'194'304},
           .physical_volumes = {{.size = {100}, .free = {100}}},
-          .copies = {.longest_text = {longest}, .free = {free}}};
+          .copies = {.max_text_size = {longest}, .free = {free}}};
 }
 
 }  // namespace
@@ -36,9 +36,9 @@ TEST_CASE("a group whose metadata area has no space offers nothing [P-CREATE-10]
 
 TEST_CASE("the text of tags includes quotes and separators [P-CREATE-10]", "[model]") {
   const std::vector<std::string> tags{"ab", "c"};
-  CHECK(least_text(tags).value == kLeastVolumeText.value + 3 + 8);
-  CHECK(most_text(tags, 3) > most_text(tags, 1));
-  CHECK(least_text(tags) < most_text(tags, 1));
+  CHECK(min_metadata_bytes(tags).value == kMinVolumeMetadataBytes.value + 3 + 8);
+  CHECK(max_metadata_bytes(tags, 3) > max_metadata_bytes(tags, 1));
+  CHECK(min_metadata_bytes(tags) < max_metadata_bytes(tags, 1));
 }
 
 TEST_CASE("an area with less than a tenth free is nearly full [P-HEALTH-9]", "[model]") {

@@ -1,11 +1,12 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/model/mount_rules.hpp"
+#include "lvmd/filesystem/paths/mount_rules.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::model;
+using namespace lvmd::filesystem;
 
 namespace {
 
@@ -14,9 +15,9 @@ const std::vector<std::string> kRoots{"/run/lvmd/mounts", "/srv"};
 }  // namespace
 
 TEST_CASE("a target is split at its root [P-MOUNT-2]", "[model]") {
-  const auto place = check_mount_target("target", "/srv/a/b c", kRoots);
-  REQUIRE(place);
-  CHECK(*place == MountPlace{"/srv", {"a", "b c"}});
+  const auto mount_target = check_mount_target("target", "/srv/a/b c", kRoots);
+  REQUIRE(mount_target);
+  CHECK(*mount_target == MountTarget{"/srv", {"a", "b c"}});
   CHECK(check_mount_target("target", "/run/lvmd/mounts/pvc-1", kRoots)->parts ==
         std::vector<std::string>{"pvc-1"});
   CHECK(check_mount_target("target", "/srv/" + std::string(3995, 'x'), kRoots));

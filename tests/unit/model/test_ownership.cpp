@@ -74,9 +74,9 @@ TEST_CASE("the marks of a restore are distinct and can be read [P-TAG-7]", "[mod
   CHECK(restore_completed(completed) == "b");
   CHECK_FALSE(restore_begun(completed));
   CHECK_FALSE(restore_begun(Tags{}));
-  for (const std::string& tag : {begun[2], completed[0]}) CHECK(check_mark(tag));
+  for (const std::string& tag : {begun[2], completed[0]}) CHECK(check_mutable_tag(tag));
   // Every valid id of a transfer fits.
-  CHECK(check_mark(restore_completed_tag(std::string(64, 'a') + "._-9")));
+  CHECK(check_mutable_tag(restore_completed_tag(std::string(64, 'a') + "._-9")));
 }
 
 TEST_CASE("marks do not belong to the ownership of a volume [P-TAG-6, P-IDEM-3]", "[model]") {

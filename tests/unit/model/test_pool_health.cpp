@@ -1,5 +1,5 @@
-#include "lvmd/model/available.hpp"
-#include "lvmd/model/pool_health.hpp"
+#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/health.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;

@@ -1,4 +1,4 @@
-#include "lvmd/model/redundancy.hpp"
+#include "lvmd/model/health.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;

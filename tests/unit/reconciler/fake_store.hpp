@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "reconciler/lvmd_client/volume_service.hpp"
-#include "reconciler/model/volume_store.hpp"
+#include "lib/client/volume_service.hpp"
+#include "reconciler/stores/stores.hpp"
 
 namespace lvmd::reconciler::test {
 
@@ -20,8 +20,8 @@ class FakeStore : public VolumeStore {
  public:
   LogicalVolume object;
   bool exists = true;
-  // The result of claims().
-  std::optional<std::vector<Claim>> claimed;
+  // The result of volume_references().
+  std::optional<std::vector<VolumeReference>> claimed;
   std::vector<std::string> calls;
   // The reasons of the recorded events.
   std::vector<std::string> events;
@@ -46,7 +46,7 @@ class FakeStore : public VolumeStore {
   void stop() override {}
   bool is_ready() const override { return true; }
   std::vector<Key> keys() const override { return {object.key}; }
-  std::optional<std::vector<Claim>> claims() const override { return claimed; }
+  std::optional<std::vector<VolumeReference>> volume_references() const override { return claimed; }
   std::optional<LogicalVolume> get(const Key& /*key*/) const override {
     return exists ? std::optional{object} : std::nullopt;
   }
@@ -54,11 +54,11 @@ class FakeStore : public VolumeStore {
     if (names_error) return std::unexpected(*names_error);
     return names;
   }
-  Result<std::vector<LogicalVolume>> copies_of(const LogicalVolume& /*source*/) override {
-    return find_copies();
+  Result<std::vector<LogicalVolume>> dependents_of(const LogicalVolume& /*source*/) override {
+    return find_dependents();
   }
-  // The result of copies_of().
-  std::function<Result<std::vector<LogicalVolume>>()> find_copies = [] {
+  // The result of dependents_of().
+  std::function<Result<std::vector<LogicalVolume>>()> find_dependents = [] {
     return std::vector<LogicalVolume>{};
   };
   std::string owner() const override { return own; }
@@ -144,10 +144,10 @@ class FakeStore : public VolumeStore {
   }
 };
 
-class FakeService : public VolumeService {
+class FakeService : public client::VolumeService {
  public:
-  std::map<std::string, Bytes> volumes;
-  std::vector<ClassGroup> groups;
+  std::map<std::string, Quantity> volumes;
+  std::vector<client::ClassVolumeGroup> groups;
   std::vector<std::string> calls;
   // The result of every call while it is set.
   std::optional<Error> error;
@@ -166,12 +166,12 @@ class FakeService : public VolumeService {
   // resize() returns OK without an effect.
   bool lazy = false;
 
-  Result<std::vector<ClassGroup>> classes(const std::string& name) override {
+  Result<std::vector<client::ClassVolumeGroup>> classes(const std::string& name) override {
     calls.push_back("classes " + name);
     if (error) return std::unexpected(*error);
     return groups;
   }
-  Result<std::optional<Bytes>> find(const VolumeName& volume) override {
+  Result<std::optional<Quantity>> find(const client::VolumeName& volume) override {
     calls.push_back("find " + volume.device_class);
     if (error) return std::unexpected(*error);
     const auto found = volumes.find(volume.name);
@@ -194,8 +194,9 @@ class FakeService : public VolumeService {
                              .owner = owners.contains(name) ? owners.at(name) : ""});
     return all;
   }
-  Result<Bytes> create(const VolumeName& volume, const std::string& option_class, Bytes size,
-                       const std::string& owner, const std::string& restore) override {
+  Result<Quantity> create(const client::VolumeName& volume, const std::string& option_class,
+                          Quantity size, const std::string& owner,
+                          const std::string& restore) override {
     calls.push_back("create " + volume.name + " " + option_class);
     if (!restore.empty()) restores[volume.name] = restore;
     if (error) return std::unexpected(*error);
@@ -203,29 +204,29 @@ class FakeService : public VolumeService {
     class_of[volume.name] = volume.device_class;
     return volumes[volume.name] = size;
   }
-  Result<Bytes> create_snapshot(const VolumeName& volume, const std::string& source,
-                                const std::string& access_type, Bytes size,
-                                const std::string& owner) override {
+  Result<Quantity> create_snapshot(const client::VolumeName& volume, const std::string& source,
+                                   const std::string& access_type, Quantity size,
+                                   const std::string& owner) override {
     calls.push_back("snapshot " + volume.name + " of " + source + " " + access_type);
     if (error) return std::unexpected(*error);
     owners[volume.name] = owner;
     return volumes[volume.name] = size;
   }
-  Result<Bytes> resize(const VolumeName& volume, Bytes size) override {
+  Result<Quantity> resize(const client::VolumeName& volume, Quantity size) override {
     calls.push_back("resize " + volume.name);
     if (error) return std::unexpected(*error);
     if (!volumes.contains(volume.name)) return fail(Code::kNotFound, "no {}", volume.name);
     if (!lazy) volumes[volume.name] = size;
     return volumes[volume.name];
   }
-  Status set_owner(const VolumeName& volume, const std::string& owner) override {
+  Status set_owner(const client::VolumeName& volume, const std::string& owner) override {
     calls.push_back("owner " + volume.name + " " + owner);
     if (error) return std::unexpected(*error);
     owners[volume.name] = owner;
     if (on_owner) on_owner();
     return {};
   }
-  Status remove(const VolumeName& volume) override {
+  Status remove(const client::VolumeName& volume) override {
     calls.push_back("remove " + volume.name);
     if (error) return std::unexpected(*error);
     if (const auto real = class_of.find(volume.name);

@@ -128,7 +128,7 @@ TEST_CASE("subscribers can be ended while the feed continues", "[server]") {
   Broadcast<proto::WatchResponse> feed;
   RecordingSubscriber subscriber;
   feed.add(subscriber);
-  feed.end_present(make_error(Code::kUnavailable, "ask again"));
+  feed.end_current(make_error(Code::kUnavailable, "ask again"));
   CHECK(subscriber.ended);
   RecordingSubscriber next;
   feed.add(next);

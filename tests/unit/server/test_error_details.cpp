@@ -1,6 +1,6 @@
 #include "google/rpc/error_details.pb.h"
 #include "google/rpc/status.pb.h"
-#include "lvmd/server/error_details.hpp"
+#include "lvmd/server/rpc.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;

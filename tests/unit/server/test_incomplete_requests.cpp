@@ -7,9 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/server/incomplete_requests.hpp"
-#include "lvmd/server/request_frames.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -45,7 +44,7 @@ std::string frame(char type, char flags, char stream, std::size_t size = 10) {
 std::size_t held_after(const std::string& bytes, std::size_t piece) {
   RequestFrames frames;
   for (std::size_t at = 0; at < bytes.size(); at += piece)
-    frames.take(std::as_bytes(std::span{bytes}.subspan(at, std::min(piece, bytes.size() - at))));
+    frames.consume(std::as_bytes(std::span{bytes}.subspan(at, std::min(piece, bytes.size() - at))));
   return frames.held_bytes();
 }
 

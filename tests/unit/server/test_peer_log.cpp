@@ -37,9 +37,9 @@ TEST_CASE("the number of suppressed entries is reported once [P-SOCK-26]", "[ser
   static_cast<void>(admitted(limit, 1000, at(0), 25));
   static_cast<void>(admitted(limit, 1001, at(0), 3));
   static_cast<void>(admitted(limit, 1000, at(1500), 14));
-  CHECK(limit.take_suppressed(at(1600)) == Suppressed{{1000, 19}});
-  CHECK(limit.take_suppressed(at(1700)).empty());
+  CHECK(limit.drain_suppressed(at(1600)) == Suppressed{{1000, 19}});
+  CHECK(limit.drain_suppressed(at(1700)).empty());
   // The second has not ended: taking the number permits no new entries.
   CHECK(admitted(limit, 1000, at(1800), 4) == 0);
-  CHECK(limit.take_suppressed(at(9000)) == Suppressed{{1000, 4}});
+  CHECK(limit.drain_suppressed(at(9000)) == Suppressed{{1000, 4}});
 }

@@ -4,7 +4,6 @@
 
 #include <array>
 
-#include "lvmd/server/peer_check.hpp"
 #include "lvmd/server/peer_table.hpp"
 #include "tests/catch_runner/catch.hpp"
 

@@ -59,7 +59,7 @@ TEST_CASE("the socket file of an ended lvmd is replaced, that of a running one i
   CHECK(answers(path));
 }
 
-TEST_CASE("missing folders of a socket for kubelet are created with mode 0750 [P-CSI-2]",
+TEST_CASE("missing directories of a socket for kubelet are created with mode 0750 [P-CSI-2]",
           "[supervisor]") {
   const ScratchDirectory directory;
   const std::string path = directory.file("plugins/topolvm.io/csi.sock");

@@ -2,7 +2,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "lvmd/supervisor/metrics_listener.hpp"
+#include "lvmd/supervisor/listening_sockets.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 
@@ -23,11 +23,11 @@ TEST_CASE("TopoLVM's flag leads to a loopback address or disables metrics [P-CLI
     REQUIRE(flag->address);
     CHECK(flag->address->host == "127.0.0.1");
     CHECK(flag->address->port == 8080);
-    CHECK(flag->is_confined);
+    CHECK(flag->was_wildcard);
   }
   const auto plain = parse_metrics_flag("127.0.0.1:9099");
   REQUIRE(plain);
-  CHECK_FALSE(plain->is_confined);
+  CHECK_FALSE(plain->was_wildcard);
 }
 
 TEST_CASE(

@@ -8,7 +8,7 @@ using namespace lvmd::supervisor;
 
 namespace {
 
-Parsed parse(std::vector<const char*> arguments) {
+ParsedCommandLine parse(std::vector<const char*> arguments) {
   arguments.insert(arguments.begin(), "lvmd");
   return parse_command_line(static_cast<int>(arguments.size()), arguments.data());
 }
@@ -44,7 +44,7 @@ TEST_CASE("--lvm-path names the program to run [P-CLI-9]", "[supervisor]") {
   const auto parsed = parse({"--lvm-path=/sbin/lvm"});
   REQUIRE(parsed.options);
   CHECK(parsed.options->lvm_path == "/sbin/lvm");
-  CHECK(parsed.options->without_effect.empty());
+  CHECK(parsed.options->ignored_flags.empty());
 }
 
 TEST_CASE("TopoLVM's flags without effect are accepted and named [P-CLI-5]", "[supervisor]") {
@@ -55,8 +55,8 @@ TEST_CASE("TopoLVM's flags without effect are accepted and named [P-CLI-5]", "[s
   for (const char* const name :
        {"--profiling-bind-address", "-v", "--logtostderr", "--zap-log-level"}) {
     CAPTURE(name);
-    CHECK(std::ranges::find(parsed.options->without_effect, name) !=
-          parsed.options->without_effect.end());
+    CHECK(std::ranges::find(parsed.options->ignored_flags, name) !=
+          parsed.options->ignored_flags.end());
   }
 }
 
@@ -64,7 +64,7 @@ TEST_CASE("--metrics-bind-address is stored unchanged [P-CLI-8]", "[supervisor]"
   const auto parsed = parse({"--metrics-bind-address=:8080"});
   REQUIRE(parsed.options);
   CHECK(parsed.options->metrics_flag == ":8080");
-  CHECK(parsed.options->without_effect.empty());
+  CHECK(parsed.options->ignored_flags.empty());
 }
 
 TEST_CASE("any other argument is refused [P-CLI-6]", "[supervisor]") {

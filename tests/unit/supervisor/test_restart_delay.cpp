@@ -1,4 +1,4 @@
-#include "lvmd/supervisor/restart_delay.hpp"
+#include "lvmd/supervisor/process_supervisor.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using lvmd::supervisor::RestartDelay;

@@ -1,5 +1,5 @@
 # An example of a VolumeSnapshotClass, for volumes of a thin device class. The cluster needs the
-# definitions and the controller of external-snapshotter. For snapshots that are stored in a
+# CRDs and the controller of external-snapshotter. For snapshots that are stored in a
 # repository, see docs/kubernetes.md, "Online snapshots".
 apiVersion: snapshot.storage.k8s.io/v1
 kind: VolumeSnapshotClass

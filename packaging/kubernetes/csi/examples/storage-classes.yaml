@@ -1,5 +1,6 @@
-# Examples of StorageClasses; ssd and thin are device classes of lvmd.yaml. Keep WaitForFirstConsumer:
-# then the scheduler chooses a node with enough space for the pod and its volumes.
+# Examples of StorageClasses; ssd and thin are device classes of lvmd.yaml. Keep
+# WaitForFirstConsumer: then the scheduler chooses a node with enough space for the pod and its
+# volumes.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:

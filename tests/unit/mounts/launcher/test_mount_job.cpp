@@ -13,9 +13,10 @@ namespace {
 const std::vector<std::string> kRoots{"/run/lvmd/mounts"};
 const std::vector<std::string> kGroups{"vg0"};
 const JobLimits kLimits{.roots = kRoots, .volume_groups = kGroups};
-const JobLimits kCsiLimits{.roots = kRoots,
-                           .volume_groups = kGroups,
-                           .kubelet = model::KubeletRoot{.path = "/k", .driver = "topolvm.io"}};
+const JobLimits kCsiLimits{
+    .roots = kRoots,
+    .volume_groups = kGroups,
+    .kubelet = filesystem::KubeletRoot{.path = "/k", .driver = "topolvm.io"}};
 
 internal::MountJob good_mount() {
   internal::MountJob job;
@@ -26,14 +27,14 @@ internal::MountJob good_mount() {
   return job;
 }
 
-const model::KubeletTarget kStagingTarget{.kind = model::TargetKind::kStaging,
-                                          .volume = std::string(64, 'a')};
-const model::KubeletTarget kBlockStagingTarget{.kind = model::TargetKind::kBlockStaging,
-                                               .volume = "pv-1"};
-const model::KubeletTarget kPodMountTarget{
-    .kind = model::TargetKind::kPodMount, .volume = "pv-1", .pod = "a-1"};
-const model::KubeletTarget kPodDeviceTarget{
-    .kind = model::TargetKind::kPodDevice, .volume = "pv-1", .pod = "a-1"};
+const filesystem::KubeletTarget kStagingTarget{.kind = filesystem::TargetKind::kStaging,
+                                               .volume = std::string(64, 'a')};
+const filesystem::KubeletTarget kBlockStagingTarget{.kind = filesystem::TargetKind::kBlockStaging,
+                                                    .volume = "pv-1"};
+const filesystem::KubeletTarget kPodMountTarget{
+    .kind = filesystem::TargetKind::kPodMount, .volume = "pv-1", .pod = "a-1"};
+const filesystem::KubeletTarget kPodDeviceTarget{
+    .kind = filesystem::TargetKind::kPodDevice, .volume = "pv-1", .pod = "a-1"};
 
 internal::MountJob good_stage() {
   internal::MountJob job;

@@ -47,7 +47,7 @@ TEST_CASE("at most 16 mounters run, collected ones make room [P-MOUNT-14]", "[su
   while (!children().empty()) mounters.reap();
 }
 
-TEST_CASE("a job goes to a mounter that waits [P-MOUNT-24]", "[supervisor]") {
+TEST_CASE("a job goes to a mounter that waits", "[supervisor]") {
   // It reads its standard input to the end before it writes.
   Mounters mounters = mounters_of("/usr/bin/sort");
   internal::MountJob job;
@@ -80,10 +80,10 @@ TEST_CASE("a job goes to a mounter that waits [P-MOUNT-24]", "[supervisor]") {
     CHECK(std::ranges::count(waiting, now.front()) == 0);
   }
   SECTION("until lvmd stops") {
-    mounters.stop_waiting();
+    mounters.stop_idle();
     while (!children().empty()) mounters.reap();
   }
   for (const pid_t child : children()) CHECK(::kill(child, SIGKILL) == 0);
-  mounters.stop_waiting();
+  mounters.stop_idle();
   while (!children().empty()) mounters.reap();
 }

@@ -2,12 +2,13 @@
 
 #include <string>
 
-#include "lvmd/mounts/mounter/checking.hpp"
-#include "lvmd/mounts/mounter/ext4.hpp"
-#include "lvmd/probe/make_filesystem.hpp"
-#include "lvmd/probe/run_program.hpp"
+#include "lib/base/run_program.hpp"
+#include "lib/fs_types/ext4.hpp"
+#include "lib/fs_types/fs_type.hpp"
+#include "lvmd/filesystem/content/mkfs.hpp"
+#include "lvmd/mounts/mounter/content.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/probe/image.hpp"
+#include "tests/unit/filesystem/content/image.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts::mounter;
@@ -17,22 +18,22 @@ namespace {
 // An ext4 on a file that stands for a volume.
 struct Formatted {
   Formatted() {
-    REQUIRE(probe::make_filesystem(image.path, "ext4"));
+    REQUIRE(filesystem::make_filesystem(image.path, "ext4"));
     volume.fd.reset(::open(image.path.c_str(), O_RDONLY | O_CLOEXEC));
     REQUIRE(volume.fd);
     volume.path = image.path;
   }
 
   void debugfs(const std::string& request) const {
-    const auto done = probe::run_program({"debugfs", "-w", "-R", request, image.path});
+    const auto done = run_to_completion({"debugfs", "-w", "-R", request, image.path});
     REQUIRE(done);
     REQUIRE(done->status.succeeded());
   }
   [[nodiscard]] bool asks() const {
-    return ext4::asks_for_check(ext4::read_superblock(volume).value());
+    return fs_types::find("ext4")->needs_check(volume.device()).value();
   }
 
-  probe::Image image;
+  filesystem::Image image;
   OpenVolume volume{.name = "vg0/pvc-1", .number = {253, 1}};
 };
 
@@ -57,7 +58,7 @@ TEST_CASE("an ext4 asks for a check after an error, and without a journal after 
     ext4.debugfs("set_super_value state 0");
     CHECK(ext4.asks());
   }
-  CHECK_FALSE(ext4::asks_for_check({}));
+  CHECK_FALSE(fs_types::ext4::requires_fsck({}));
 }
 
 TEST_CASE("an ext4 with a recorded error is checked, and is clean afterwards [P-CSI-33]",
@@ -89,8 +90,8 @@ TEST_CASE("an ext4 that e2fsck -p cannot repair is refused with its output [P-CS
   CHECK(refused.error().code == Code::kFailedPrecondition);
   CHECK(refused.error().reason == "FILE_SYSTEM_DAMAGED");
   CHECK(refused.error().message.find(
-            "the ext4 of volume vg0/pvc-1 is damaged, and e2fsck -p failed with exit code 4: ") ==
-        0);
+            "the ext4 file system on volume vg0/pvc-1 is damaged, and e2fsck -p failed with exit "
+            "code 4: ") == 0);
   CHECK(refused.error().message.find("Root inode is not a directory") != std::string::npos);
   CHECK(refused.error().message.find("Run e2fsck " + ext4.image.path + " by hand") !=
         std::string::npos);

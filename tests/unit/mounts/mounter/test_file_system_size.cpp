@@ -1,10 +1,13 @@
 #include <cstdint>
 
-#include "lvmd/mounts/mounter/ext4.hpp"
-#include "lvmd/mounts/mounter/growing.hpp"
+#include "lib/fs_types/ext4.hpp"
+#include "lib/fs_types/fs_type.hpp"
+#include "lvmd/mounts/mounter/expansion.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
+using fs_types::FileSystemSize;
+namespace ext4 = fs_types::ext4;
 using namespace lvmd::mounts::mounter;
 
 namespace {
@@ -59,9 +62,9 @@ TEST_CASE("a file system grows by whole blocks and never shrinks [P-MOUNT-16]", 
 }
 
 TEST_CASE("another file system does not grow [P-MOUNT-17]", "[mounter]") {
-  const MountBelow mount{.point = {.target = "/a", .file_system = {}, .fs_type = "vfat"},
-                         .target = "/a"};
-  const auto grown = grow_mount({.name = "vg/a", .number = {}}, mount, {});
+  const ListedMount mount{.point = {.target = "/a", .file_system = {}, .fs_type = "vfat"},
+                          .target = "/a"};
+  const auto grown = expand_mount({.name = "vg/a", .number = {}}, mount, {});
   REQUIRE_FALSE(grown);
   CHECK(grown.error().code == Code::kFailedPrecondition);
   CHECK(grown.error().reason == "OTHER_CONTENT");

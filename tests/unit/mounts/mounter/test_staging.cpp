@@ -5,12 +5,12 @@
 #include <filesystem>
 #include <string>
 
-#include "lvmd/base/unique_fd.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
 #include "lvmd/mounts/mounter/staging.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/mounts/table/scratch_tree.hpp"
+#include "tests/unit/filesystem/mount_table/scratch_tree.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts::mounter;
@@ -31,14 +31,14 @@ struct NewRoot {
     const UniqueFd directory{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     REQUIRE(directory);
     // Reading the directory must not depend on an earlier reading.
-    for (int time = 0; time < 2; ++time) REQUIRE(share_new_root(directory.get(), expected));
+    for (int time = 0; time < 2; ++time) REQUIRE(make_new_root_writable(directory.get(), expected));
     struct stat status{};
     REQUIRE(::stat(path.c_str(), &status) == 0);
     return status.st_mode & 07777U;
   }
 
   const Owner owner{.user = ::geteuid(), .group = ::getegid()};
-  mounts::ScratchTree scratch;
+  filesystem::ScratchTree scratch;
   fs::path path;
 };
 
@@ -66,17 +66,18 @@ TEST_CASE("a root directory that is not as mkfs made it keeps its mode [P-CSI-32
 }
 
 TEST_CASE("a volume whose device does not match is not staged [P-CSI-34, P-CSI-36]", "[mounter]") {
-  const mounts::ScratchTree kubelet;
+  const filesystem::ScratchTree kubelet;
   internal::MountJob job;
   *job.mutable_kubelet() =
-      ipc::to_proto(model::KubeletRoot{.path = kubelet.path, .driver = "topolvm.io"});
+      ipc::to_proto(filesystem::KubeletRoot{.path = kubelet.path, .driver = "topolvm.io"});
   internal::StageVolume& stage = *job.mutable_stage();
   stage.mutable_device()->set_volume_group("no_such_vg");
   stage.mutable_device()->set_name("pvc-1");
   stage.mutable_device()->set_major(4095);
-  const model::KubeletTarget target = GENERATE(
-      model::KubeletTarget{.kind = model::TargetKind::kStaging, .volume = std::string(64, 'a')},
-      model::KubeletTarget{.kind = model::TargetKind::kBlockStaging, .volume = "pv-1"});
+  const filesystem::KubeletTarget target = GENERATE(
+      filesystem::KubeletTarget{.kind = filesystem::TargetKind::kStaging,
+                                .volume = std::string(64, 'a')},
+      filesystem::KubeletTarget{.kind = filesystem::TargetKind::kBlockStaging, .volume = "pv-1"});
   *stage.mutable_target() = ipc::to_proto(target);
   const auto reply = run_job(job);
   CHECK(reply.error().code() == static_cast<std::uint32_t>(Code::kFailedPrecondition));

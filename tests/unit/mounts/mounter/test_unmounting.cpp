@@ -3,12 +3,12 @@
 
 #include "lvmd/mounts/mounter/unmounting.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/mounts/table/scratch_tree.hpp"
+#include "tests/unit/filesystem/mount_table/scratch_tree.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts::mounter;
-using model::KubeletTarget;
-using model::TargetKind;
+using filesystem::KubeletTarget;
+using filesystem::TargetKind;
 namespace fs = std::filesystem;
 
 namespace {
@@ -26,7 +26,7 @@ struct Kubelet {
   }
 
   [[nodiscard]] fs::path path(const KubeletTarget& target) const {
-    return path_of(place_of(target, root));
+    return path_of(mount_target_of(target, root));
   }
   // The path below the scratch directory.
   [[nodiscard]] std::string below(const KubeletTarget& target) const {
@@ -37,8 +37,8 @@ struct Kubelet {
     return removed && removed->mounts().empty();
   }
 
-  mounts::ScratchTree scratch;
-  const model::KubeletRoot root{.path = scratch.path / "kubelet", .driver = "topolvm.io"};
+  filesystem::ScratchTree scratch;
+  const filesystem::KubeletRoot root{.path = scratch.path / "kubelet", .driver = "topolvm.io"};
 };
 
 }  // namespace

@@ -1,11 +1,12 @@
+
 #include <cstdint>
 #include <filesystem>
 
-#include "lvmd/mounts/mounter/file_system_errors.hpp"
+#include "lib/fs_types/ext4.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
 #include "lvmd/mounts/mounter/usage.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/mounts/table/scratch_tree.hpp"
+#include "tests/unit/filesystem/mount_table/scratch_tree.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts::mounter;
@@ -43,14 +44,14 @@ TEST_CASE("a file system without a fixed number of inodes has none [P-MOUNT-18]"
 }
 
 TEST_CASE("the kernel counts the errors of an ext4 by its device [P-MOUNT-19]", "[mounter]") {
-  const mounts::ScratchTree sys;
+  const filesystem::ScratchTree sys;
   static_cast<void>(sys.write("devices/virtual/block/dm-3/size", "1\n"));
   fs::create_directories(sys.path / "dev/block");
   fs::create_symlink("../../devices/virtual/block/dm-3", sys.path / "dev/block/253:3");
-  CHECK_FALSE(ext4_error_count({253, 3}, sys.path));
+  CHECK_FALSE(fs_types::ext4::error_count(filesystem::to_dev_t({253, 3}), sys.path));
   static_cast<void>(sys.write("fs/ext4/dm-3/errors_count", "7\n"));
-  CHECK(ext4_error_count({253, 3}, sys.path) == 7U);
-  CHECK_FALSE(ext4_error_count({253, 4}, sys.path));
+  CHECK(fs_types::ext4::error_count(filesystem::to_dev_t({253, 3}), sys.path) == 7U);
+  CHECK_FALSE(fs_types::ext4::error_count(filesystem::to_dev_t({253, 4}), sys.path));
 }
 
 TEST_CASE("a volume whose device does not match has no usage [P-MOUNT-3, P-MOUNT-18]",

@@ -1,7 +1,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/mounts/mounter/volume_mounts.hpp"
+#include "lvmd/mounts/mounter/mounted.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -9,9 +9,10 @@ using namespace lvmd::mounts::mounter;
 
 namespace {
 
-MountBelow mount_at(const std::string& target, std::uint32_t minor) {
-  return {.point = {.target = target, .device = mounts::DeviceNumber{253, minor}, .fs_type = "xfs"},
-          .target = target};
+ListedMount mount_at(const std::string& target, std::uint32_t minor) {
+  return {
+      .point = {.target = target, .device = filesystem::DeviceNumber{253, minor}, .fs_type = "xfs"},
+      .target = target};
 }
 
 }  // namespace
@@ -19,13 +20,13 @@ MountBelow mount_at(const std::string& target, std::uint32_t minor) {
 TEST_CASE("the mounts of a volume are those that no later mount hides [P-MOUNT-16]", "[mounter]") {
   auto other = mount_at("/srv/e", 1);
   other.point.device.reset();
-  const std::vector<MountBelow> all{mount_at("/srv/a", 1),
-                                    mount_at("/srv/b", 2),
-                                    mount_at("/srv/c", 1),
-                                    mount_at("/srv/c", 2),
-                                    mount_at("/srv/d", 2),
-                                    mount_at("/srv/d", 1),
-                                    other};
+  const std::vector<ListedMount> all{mount_at("/srv/a", 1),
+                                     mount_at("/srv/b", 2),
+                                     mount_at("/srv/c", 1),
+                                     mount_at("/srv/c", 2),
+                                     mount_at("/srv/d", 2),
+                                     mount_at("/srv/d", 1),
+                                     other};
   const auto found = mounts_of(all, {253, 1});
   REQUIRE(found.size() == 2);
   CHECK(found[0].target == "/srv/a");

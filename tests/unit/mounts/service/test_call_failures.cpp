@@ -90,12 +90,12 @@ TEST_CASE("a success ends the failures of the calls that it overtakes [P-MOUNT-2
 
 TEST_CASE("a failure that nobody repeats is dropped after 10 minutes [P-MOUNT-22]", "[mount]") {
   CallFailures failures;
-  CHECK_FALSE(failures.next_end());
+  CHECK_FALSE(failures.next_expiry());
   failures.record("one", CsiCall::kStage, busy(), kStart);
   failures.record("two", CsiCall::kStage, busy(), kStart + 1min);
-  CHECK(failures.next_end() == kStart + 10min);
+  CHECK(failures.next_expiry() == kStart + 10min);
   failures.record("one", CsiCall::kStage, busy(), kStart + 2min);
-  CHECK(failures.next_end() == kStart + 11min);
+  CHECK(failures.next_expiry() == kStart + 11min);
   CHECK(listed(failures, kStart + 11min - 1ns).size() == 2);
   CHECK(listed(failures, kStart + 11min) == Names{"one NodeStageVolume"});
   CHECK(listed(failures, kStart + 12min).empty());

@@ -10,7 +10,7 @@
 
 #include "lvmd/mounts/service/use_watch.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/mounts/table/scratch_tree.hpp"
+#include "tests/unit/filesystem/mount_table/scratch_tree.hpp"
 
 using namespace lvmd;
 using namespace lvmd::mounts;
@@ -66,7 +66,7 @@ class Node {
     static_cast<void>(tree_.write("mountinfo", table));
   }
 
-  [[nodiscard]] model::KubeletRoot kubelet() const {
+  [[nodiscard]] filesystem::KubeletRoot kubelet() const {
     return {.path = tree_.path / "kubelet", .driver = "topolvm.io"};
   }
   [[nodiscard]] KernelTables tables() const {
@@ -74,7 +74,7 @@ class Node {
   }
 
  private:
-  ScratchTree tree_;
+  filesystem::ScratchTree tree_;
 };
 
 bool is_vg0(std::string_view group) { return group == "vg0"; }

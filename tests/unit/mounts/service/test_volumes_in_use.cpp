@@ -1,7 +1,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/mounts/service/volumes_in_use.hpp"
+#include "lvmd/mounts/service/use_watch.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -9,7 +9,7 @@ using namespace lvmd::mounts;
 
 namespace {
 
-const model::KubeletRoot kKubelet{.path = "/var/lib/kubelet", .driver = "topolvm.io"};
+const filesystem::KubeletRoot kKubelet{.path = "/var/lib/kubelet", .driver = "topolvm.io"};
 
 std::string staging(char digit) {
   return "/var/lib/kubelet/plugins/kubernetes.io/csi/topolvm.io/" + std::string(64, digit) +
@@ -23,16 +23,16 @@ std::string pod_device(const std::string& pod) {
 }
 
 // A mount of the volume vg0/NAME; the empty name: of no volume.
-MountPoint mount(const std::string& target, const std::string& name) {
+filesystem::MountPoint mount(const std::string& target, const std::string& name) {
   return {.target = target, .source = name};
 }
 
-std::optional<model::VolumeName> by_source(const MountPoint& mount) {
+std::optional<model::VolumeName> by_source(const filesystem::MountPoint& mount) {
   if (mount.source.empty()) return std::nullopt;
   return model::VolumeName{.volume_group = "vg0", .volume = mount.source};
 }
 
-v1::VolumesInUse uses(const std::vector<MountPoint>& table,
+v1::VolumesInUse uses(const std::vector<filesystem::MountPoint>& table,
                       const std::vector<CallFailures::Failure>& failures = {}) {
   return volumes_in_use(kKubelet, table, by_source, failures);
 }

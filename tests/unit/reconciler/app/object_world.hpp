@@ -29,16 +29,17 @@ struct ObjectWorld {
     store.object.spec.lvcreate_option_class = "fast";
   }
 
-  ReconcileResult reconcile(unsigned failures = 0, bool renewed = false) {
+  ReconcileResult reconcile(unsigned failures = 0, bool request_changed = false) {
     store.calls.clear();
     service.calls.clear();
-    return Reconciliation{store,
-                          service,
-                          {.seen = store.object, .failures = failures, .renewed = renewed},
-                          stop.get_token(),
-                          Mode::kAct,
-                          {},
-                          &uses}
+    return Reconciliation{
+        store,
+        service,
+        {.seen = store.object, .failures = failures, .request_changed = request_changed},
+        stop.get_token(),
+        Mode::kAct,
+        {},
+        &uses}
         .run();
   }
 

@@ -11,12 +11,13 @@
 #include <thread>
 #include <vector>
 
+#include "lib/api/backoff.hpp"
 #include "reconciler/app/object_tracker.hpp"
 #include "reconciler/app/options.hpp"
 #include "reconciler/app/work_queue.hpp"
-#include "reconciler/model/backoff.hpp"
 #include "tests/catch_runner/catch.hpp"
 
+using namespace lvmd;
 using namespace lvmd::reconciler;
 using std::chrono::milliseconds;
 
@@ -28,10 +29,10 @@ TEST_CASE("retries double from half a second to a minute [R-FAIL-3]", "[reconcil
 }
 
 TEST_CASE("a refused creation is retried less often [R-FAIL-10]", "[reconciler][run]") {
-  CHECK(retry_after(1, 0.5, kRefusalPace) == std::chrono::seconds{10});
-  CHECK(retry_after(3, 0.5, kRefusalPace) == std::chrono::seconds{40});
-  CHECK(retry_after(6, 0.5, kRefusalPace) == std::chrono::seconds{300});
-  CHECK(retry_after(100, 0.5, kRefusalPace) == std::chrono::seconds{300});
+  CHECK(retry_after(1, 0.5, kRefusalBackoff) == std::chrono::seconds{10});
+  CHECK(retry_after(3, 0.5, kRefusalBackoff) == std::chrono::seconds{40});
+  CHECK(retry_after(6, 0.5, kRefusalBackoff) == std::chrono::seconds{300});
+  CHECK(retry_after(100, 0.5, kRefusalBackoff) == std::chrono::seconds{300});
 }
 
 TEST_CASE("an unchanged version has the status that was written [R-KUBE-13]", "[reconciler][run]") {
@@ -41,7 +42,7 @@ TEST_CASE("an unchanged version has the status that was written [R-KUBE-13]", "[
   shown.resource_version = "2";
   LogicalVolume written = shown;
   written.status.observed_generation = 1;
-  book.note({.seen = written});
+  book.save({.seen = written});
   CHECK(book.of(shown).seen == written);
 }
 
@@ -61,12 +62,12 @@ TEST_CASE("a key is held by one worker at a time [R-RUN-2]", "[reconciler][run]"
   const Key b{.name = "b"};
   const auto now = WorkQueue::Clock::now();
   queue.add(a, now - milliseconds{2});
-  REQUIRE(queue.take() == a);
+  REQUIRE(queue.pop() == a);
   queue.add(a, now - milliseconds{2});
   queue.add(b, now - milliseconds{1});
-  CHECK(queue.take() == b);
+  CHECK(queue.pop() == b);
   queue.done(a);
-  CHECK(queue.take() == a);
+  CHECK(queue.pop() == a);
 }
 
 TEST_CASE("the earlier time of a key counts", "[reconciler][run]") {
@@ -76,14 +77,14 @@ TEST_CASE("the earlier time of a key counts", "[reconciler][run]") {
   queue.add(a, now + std::chrono::hours{1});
   queue.add(a, now);
   queue.add(a, now + std::chrono::hours{1});
-  CHECK(queue.take() == a);
+  CHECK(queue.pop() == a);
 }
 
 TEST_CASE("a key that is due is handed out while the other workers are busy", "[reconciler][run]") {
   WorkQueue queue;
   const Key now{.name = "now"};
   const Key later{.name = "later"};
-  const auto take = [&queue] { return queue.take(); };
+  const auto take = [&queue] { return queue.pop(); };
   std::vector<std::future<std::optional<Key>>> workers;
   for (int worker = 0; worker < 2; ++worker)
     workers.push_back(std::async(std::launch::async, take));
@@ -109,7 +110,7 @@ TEST_CASE("each of many keys is handed out once for each time that it is due",
   std::vector<std::jthread> workers;
   for (int worker = 0; worker < 8; ++worker)
     workers.emplace_back([&] {
-      while (const auto key = queue.take()) {
+      while (const auto key = queue.pop()) {
         {
           const std::lock_guard lock{mutex};
           // The first time, it becomes due again while a worker has it.
@@ -132,15 +133,15 @@ TEST_CASE("each of many keys is handed out once for each time that it is due",
   queue.close();
 }
 
-TEST_CASE("closing a queue ends every waiting take()", "[reconciler][run]") {
+TEST_CASE("closing a queue ends every waiting pop()", "[reconciler][run]") {
   WorkQueue queue;
   queue.add({.name = "later"}, WorkQueue::Clock::now() + std::chrono::hours{1});
   std::optional<Key> taken = Key{};
-  std::jthread waiting{[&] { taken = queue.take(); }};
+  std::jthread waiting{[&] { taken = queue.pop(); }};
   queue.close();
   waiting.join();
   CHECK_FALSE(taken.has_value());
-  CHECK_FALSE(queue.take().has_value());
+  CHECK_FALSE(queue.pop().has_value());
 }
 
 TEST_CASE("a changed request ends the backoff, a changed status does not [R-FAIL-5]",
@@ -150,7 +151,7 @@ TEST_CASE("a changed request ends the backoff, a changed status does not [R-FAIL
   volume.key.name = "data";
   volume.resource_version = "1";
   CHECK(book.of(volume).failures == 0);
-  book.note({.seen = volume, .failures = 3});
+  book.save({.seen = volume, .failures = 3});
   volume.resource_version = "2";
   volume.status.message = "written by us";
   CHECK(book.of(volume).failures == 3);
@@ -162,8 +163,8 @@ TEST_CASE("a changed request ends the backoff, a changed status does not [R-FAIL
   SECTION("another object of that name") { changed.uid = "other"; }
   CHECK(book.of(changed).failures == 0);
   CHECK(book.of(changed).seen == changed);
-  CHECK(book.of(changed).renewed);
-  CHECK_FALSE(book.of(volume).renewed);
+  CHECK(book.of(changed).request_changed);
+  CHECK_FALSE(book.of(volume).request_changed);
   book.forget(volume.key);
   CHECK(book.of(volume).failures == 0);
 }
@@ -176,7 +177,7 @@ TEST_CASE("a version that was overwritten is ignored", "[reconciler][run]") {
   LogicalVolume after = before;
   after.resource_version = "2";
   after.status.volume_id = "uid";
-  book.note({.seen = after, .superseded = {"1"}, .failures = 2});
+  book.save({.seen = after, .superseded = {"1"}, .failures = 2});
   CHECK(book.of(before).seen == after);
   CHECK(book.of(before).failures == 2);
   LogicalVolume newer = after;
@@ -192,13 +193,13 @@ TEST_CASE("the objects that wait for a source are known while they wait [R-SRC-5
   clone.key = {.group = Group::kLegacy, .name = "clone"};
   clone.spec.source = "origin";
   const Key source{.group = Group::kLegacy, .name = "origin"};
-  book.note({.seen = clone});
+  book.save({.seen = clone});
   CHECK(book.waiting_for(source).empty());
-  book.note({.seen = clone, .failures = 1});
+  book.save({.seen = clone, .failures = 1});
   CHECK(book.waiting_for(source) == std::vector<Key>{clone.key});
   CHECK(book.waiting_for({.name = "origin"}).empty());
   clone.status.volume_id = "uid";
-  book.note({.seen = clone, .failures = 1});
+  book.save({.seen = clone, .failures = 1});
   CHECK(book.waiting_for(source).empty());
 }
 
@@ -213,13 +214,13 @@ TEST_CASE("an object that is gone, or has another source, waits no longer [R-SRC
   };
   const Key origin{.name = "origin"};
   for (const char* name : {"a", "b", "c", "d"})
-    book.note({.seen = clone(name, "origin"), .failures = 1});
-  book.note_gone(clone("a", "origin"));
+    book.save({.seen = clone(name, "origin"), .failures = 1});
+  book.record_deleted(clone("a", "origin"));
   book.forget({.name = "b"});
-  book.note({.seen = clone("c", "other"), .failures = 2});
+  book.save({.seen = clone("c", "other"), .failures = 2});
   CHECK(book.waiting_for(origin) == std::vector<Key>{{.name = "d"}});
   CHECK(book.waiting_for({.name = "other"}) == std::vector<Key>{{.name = "c"}});
-  book.note({.seen = clone("d", "origin")});
+  book.save({.seen = clone("d", "origin")});
   CHECK(book.waiting_for(origin).empty());
 }
 
@@ -243,9 +244,9 @@ TEST_CASE("a deleted object that the store still shows is ignored [R-RUN-6]", "[
   LogicalVolume object;
   object.key.name = "data";
   object.uid = "uid-1";
-  book.note({.seen = object});
+  book.save({.seen = object});
   CHECK_FALSE(book.is_gone(object));
-  book.note_gone(object);
+  book.record_deleted(object);
   CHECK(book.is_gone(object));
   LogicalVolume next = object;
   next.uid = "uid-2";
@@ -254,6 +255,6 @@ TEST_CASE("a deleted object that the store still shows is ignored [R-RUN-6]", "[
   CHECK_FALSE(book.is_gone(object));
   LogicalVolume nameless = object;
   nameless.uid.clear();
-  book.note_gone(nameless);
+  book.record_deleted(nameless);
   CHECK_FALSE(book.is_gone(nameless));
 }

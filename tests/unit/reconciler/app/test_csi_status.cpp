@@ -12,9 +12,9 @@ namespace {
 
 // lvmd has a CSI driver.
 struct CsiWorld : ObjectWorld {
-  explicit CsiWorld(const VolumeUse& use = {}) { report(use); }
+  explicit CsiWorld(const client::VolumeUse& use = {}) { report(use); }
 
-  void report(const VolumeUse& use) {
+  void report(const client::VolumeUse& use) {
     uses.set({.csi_driver = "topolvm.io", .volumes = {{"uid-1", use}}});
   }
   [[nodiscard]] std::string state() const {
@@ -68,7 +68,7 @@ TEST_CASE("Resizing is written before lvmd is called, Resized with the new size 
   world.store.object.spec.size = "2Gi";
   CHECK(world.reconcile() == ReconcileResult::kSettled);
   CHECK(world.store.states == Events{"Resizing", "Resized"});
-  CHECK(world.store.object.status.current_size == Bytes{2147483648});
+  CHECK(world.store.object.status.current_size == Quantity{2147483648});
 }
 
 TEST_CASE("Removing and Removed are written before the object is released [R-CSI-5, R-CSI-7]",
@@ -91,7 +91,7 @@ TEST_CASE("a step does not wait for the CSI status, which is written later [R-CS
   world.store.status_errors.push_back(make_error(Code::kUnavailable, "API server away"));
   CHECK(world.reconcile() == ReconcileResult::kSettled);
   CHECK(world.service.calls == Calls{"resize uid-1"});
-  CHECK(world.store.object.status.current_size == Bytes{2147483648});
+  CHECK(world.store.object.status.current_size == Quantity{2147483648});
   CHECK(world.state() == "Created");
 }
 

@@ -2,7 +2,6 @@
 
 #include "reconciler/app/metrics.hpp"
 #include "reconciler/app/object_tracker.hpp"
-#include "reconciler/app/pages.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -17,13 +16,13 @@ TEST_CASE("readyz needs the objects and lvmd's capacity, healthz needs nothing [
                                        .metrics = [] { return std::string{"x 1\n"}; },
                                        .orphans = [] { return std::string{"y\n"}; }});
   const auto page = [&](const char* path) { return made.at(path)(); };
-  CHECK(page("/healthz").is_good);
-  CHECK_FALSE(page("/readyz").is_good);
+  CHECK(page("/healthz").is_ok);
+  CHECK_FALSE(page("/readyz").is_ok);
   CHECK(page("/readyz").text.contains("lvmd does not report its capacity"));
   store = true;
-  CHECK_FALSE(page("/readyz").is_good);
+  CHECK_FALSE(page("/readyz").is_ok);
   daemon = true;
-  CHECK(page("/readyz").is_good);
+  CHECK(page("/readyz").is_ok);
   CHECK(page("/metrics").text == "x 1\n");
   CHECK(page("/orphans").text == "y\n");
   CHECK(page("/ledger").text == "y\n");
@@ -61,12 +60,12 @@ TEST_CASE("objects are counted by csiStatus while lvmd has a CSI driver [R-CSI-8
   ObjectTracker tracker;
   LogicalVolume object{.key = {.name = "a"}};
   object.status.csi = CsiStatus{.state = "Published"};
-  tracker.note({.seen = object});
+  tracker.save({.seen = object});
   object.key.name = "b";
-  tracker.note({.seen = object});
+  tracker.save({.seen = object});
   object.key.name = "c";
   object.status.csi = CsiStatus{.state = "of another writer"};
-  tracker.note({.seen = object});
+  tracker.save({.seen = object});
   const lvmd::reconciler::Metrics metrics;
   const std::string text = metrics.text({}, tracker.csi_states(), {}, true, true);
   CHECK(text.contains("lvmd_reconciler_csi_volumes{state=\"Published\"} 2\n"));

@@ -2,7 +2,7 @@
 #include <set>
 #include <string>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "reconciler/app/reconciliation.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/app/object_world.hpp"
@@ -18,7 +18,7 @@ TEST_CASE("a new object gets its volume in one reconciliation [R-CREATE-1..4]",
   CHECK(world.store.calls == Calls{"mark", "status"});
   CHECK(world.service.calls == Calls{"find ssd", "create uid-1 fast"});
   CHECK(world.store.object.status.volume_id == "uid-1");
-  CHECK(world.store.object.status.current_size == Bytes{1073741824});
+  CHECK(world.store.object.status.current_size == Quantity{1073741824});
 }
 
 TEST_CASE("a settled object causes no call [R-RUN-3]", "[reconciler][run]") {
@@ -34,7 +34,7 @@ TEST_CASE("a volume that a crash left without a status is adopted, not created a
   world.service.volumes["uid-1"] = {1077936128};
   CHECK(world.reconcile() == ReconcileResult::kSettled);
   CHECK(world.service.calls == Calls{"find ssd"});
-  CHECK(world.store.object.status.current_size == Bytes{1077936128});
+  CHECK(world.store.object.status.current_size == Quantity{1077936128});
 }
 
 TEST_CASE("a larger size grows the volume [R-GROW-1, R-GROW-2]", "[reconciler][run]") {
@@ -43,7 +43,7 @@ TEST_CASE("a larger size grows the volume [R-GROW-1, R-GROW-2]", "[reconciler][r
   world.store.object.spec.size = "2Gi";
   CHECK(world.reconcile() == ReconcileResult::kSettled);
   CHECK(world.service.calls == Calls{"resize uid-1"});
-  CHECK(world.store.object.status.current_size == Bytes{2147483648});
+  CHECK(world.store.object.status.current_size == Quantity{2147483648});
 }
 
 TEST_CASE("an object with an unknown class gets no finalizer [R-REC-2]", "[reconciler][run]") {
@@ -214,7 +214,7 @@ TEST_CASE("a volume is created with this store's owner mark [R-LEDG-7]", "[recon
     world.store.object.spec.access_type = "ro";
     LogicalVolume origin = world.store.object;
     origin.key.name = origin.uid = origin.status.volume_id = "origin";
-    origin.status.current_size = Bytes{1 << 20};
+    origin.status.current_size = Quantity{1 << 20};
     world.store.others[origin.key] = origin;
   }
   CHECK(world.reconcile() == ReconcileResult::kSettled);

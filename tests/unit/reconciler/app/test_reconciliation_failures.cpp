@@ -1,8 +1,8 @@
 // The reconciliation of one object when lvmd or the store fails, and when it must stop.
 #include <string>
 
+#include "lib/api/reason.hpp"
 #include "reconciler/app/reconciliation.hpp"
-#include "reconciler/model/reason.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/app/object_world.hpp"
 
@@ -38,12 +38,12 @@ TEST_CASE("the first write for a new request removes an old failure [R-FAIL-11]"
   world.service.error = make_error(Code::kUnavailable, "VG vg0 is missing");
   Reconciliation reconciliation{world.store,
                                 world.service,
-                                {.seen = world.store.object, .renewed = true},
+                                {.seen = world.store.object, .request_changed = true},
                                 world.stop.get_token()};
   CHECK(reconciliation.run() == ReconcileResult::kRetry);
   CHECK(world.store.object.status.code == 0);
   CHECK(world.condition("Ready").status == "Unknown");
-  CHECK_FALSE(reconciliation.progress().renewed);
+  CHECK_FALSE(reconciliation.progress().request_changed);
 }
 
 TEST_CASE("a store that drops the newer fields causes no repeated writes [R-KUBE-13]",
@@ -70,7 +70,7 @@ TEST_CASE("a failure that the second attempt resolves is not written to the stat
 TEST_CASE("no status is written while lvmd is unavailable [R-FAIL-9]", "[reconciler][run]") {
   ObjectWorld world;
   world.service.error = make_error(Code::kUnavailable, "connection refused")
-                            .because(reconciler::own_reason::kLvmdUnreachable);
+                            .because(api::reconciler_reason::kLvmdUnreachable);
   CHECK(world.reconcile(5) == ReconcileResult::kRetry);
   CHECK(world.store.calls.empty());
 }
@@ -82,7 +82,7 @@ TEST_CASE("the first conflict leads to a new plan at once [R-FAIL-7]", "[reconci
   world.store.newer->spec.size = "2Gi";
   CHECK(world.reconcile() == ReconcileResult::kSettled);
   CHECK(world.store.calls == Calls{"mark", "reread", "mark", "status"});
-  CHECK(world.service.volumes["uid-1"] == Bytes{2147483648});
+  CHECK(world.service.volumes["uid-1"] == Quantity{2147483648});
 }
 
 TEST_CASE("a second conflict waits for the backoff [R-FAIL-7]", "[reconciler][run]") {
@@ -101,7 +101,7 @@ TEST_CASE("nothing is created while the store cannot be written [R-FAIL-7, R-CRE
   CHECK(world.service.volumes.empty());
 }
 
-TEST_CASE("a deleted object is not written again [R-KUBE-10]", "[reconciler][run]") {
+TEST_CASE("a deleted object is not written again", "[reconciler][run]") {
   ObjectWorld world;
   world.store.errors = {make_error(Code::kNotFound, "404")};
   CHECK(world.reconcile() == ReconcileResult::kGone);
@@ -125,7 +125,7 @@ TEST_CASE("a volume whose object was deleted during the creation is removed [R-C
     CHECK_FALSE(world.service.volumes.contains("uid-1"));
   }
   SECTION("the volume existed before this reconciliation") {
-    world.service.volumes["uid-1"] = Bytes{1 << 30};
+    world.service.volumes["uid-1"] = Quantity{1 << 30};
     world.store.errors = {make_error(Code::kNotFound, "gone")};
     CHECK(world.reconcile() == ReconcileResult::kGone);
     CHECK(world.service.volumes.contains("uid-1"));

@@ -2,14 +2,14 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "lib/kube/node_capacity.hpp"
 #include "reconciler/capacity/capacity_reporter.hpp"
-#include "reconciler/kube/node_capacity.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/fake_store.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;
-using namespace lvmd::reconciler::kube;
+using namespace lvmd::kube;
 using namespace lvmd::reconciler::test;
 using namespace std::chrono_literals;
 using nlohmann::json;

@@ -7,16 +7,16 @@
 #include <thread>
 #include <vector>
 
+#include "lib/api/names.hpp"
+#include "reconciler/app/metrics.hpp"
 #include "reconciler/app/options.hpp"
-#include "reconciler/app/provisioning_times.hpp"
-#include "reconciler/kube/object_cache.hpp"
-#include "reconciler/model/uuid.hpp"
 #include "reconciler/orphans/orphan_detector.hpp"
-#include "reconciler/orphans/orphan_tracker.hpp"
+#include "reconciler/stores/kube/volume_handler.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/reconciler/directory/directory_world.hpp"
 #include "tests/unit/reconciler/fake_store.hpp"
+#include "tests/unit/reconciler/stores/directory/directory_world.hpp"
 
+using namespace lvmd;
 using namespace lvmd::reconciler;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -32,11 +32,11 @@ ListedVolume volume(const std::string& name) {
   return {.device_class = "ssd",
           .name = name,
           .path = "/dev/vg0/" + name,
-          .size = Bytes{4096},
+          .size = Quantity{4096},
           .owner = kOwner};
 }
 
-Claim claim(const std::string& uid, const std::string& device_class = "ssd") {
+VolumeReference claim(const std::string& uid, const std::string& device_class = "ssd") {
   return {.key = {.name = "data"}, .uid = uid, .device_class = device_class, .has_volume = true};
 }
 
@@ -109,7 +109,7 @@ TEST_CASE("an object misses its volume only when its class was listed [R-LEDG-2]
     CHECK(orphans.missing().size() == 1);
   }
   SECTION("of a volume group that shows volumes") {
-    Claim old = claim(kUid, "");
+    VolumeReference old = claim(kUid, "");
     old.vg_name = GENERATE(as<std::string>{}, "vg0", "vg", "vg01");
     orphans.update(inventory, {old}, kStart);
     CHECK(orphans.missing().size() == (old.vg_name == "vg0" ? 1 : 0));
@@ -119,7 +119,7 @@ TEST_CASE("an object misses its volume only when its class was listed [R-LEDG-2]
     CHECK(orphans.missing().empty());
   }
   SECTION("not before it was made") {
-    Claim fresh = claim(kUid);
+    VolumeReference fresh = claim(kUid);
     fresh.has_volume = false;
     orphans.update(inventory, {fresh}, kStart);
     CHECK(orphans.missing().empty());
@@ -138,7 +138,7 @@ void wait_until(const std::function<bool()>& condition) {
 struct CountingStore : test::FakeStore {
   mutable std::atomic<int> reads{0};
 
-  std::optional<std::vector<Claim>> claims() const override {
+  std::optional<std::vector<VolumeReference>> volume_references() const override {
     ++reads;
     return claimed;
   }
@@ -151,8 +151,8 @@ struct Keeping {
 
   Keeping() {
     store.claimed = {claim(kUid)};
-    service.volumes[kUid] = Bytes{4096};
-    service.volumes[kOther] = Bytes{8192};
+    service.volumes[kUid] = Quantity{4096};
+    service.volumes[kOther] = Quantity{8192};
     service.owners = {{kUid, kOwner}, {kOther, kOwner}};
   }
 
@@ -171,8 +171,8 @@ struct Keeping {
 TEST_CASE("an orphan is removed only when that is enabled [R-LEDG-3, R-LEDG-5, R-CLI-12]",
           "[reconciler][ledger]") {
   Keeping world;
-  const OrphanOptions on{.remove_after = milliseconds{30}, .every = milliseconds{10}};
-  SECTION("off") { CHECK(world.removals(Mode::kAct, {.every = milliseconds{10}}) == 0); }
+  const OrphanOptions on{.remove_after = milliseconds{30}, .interval = milliseconds{10}};
+  SECTION("off") { CHECK(world.removals(Mode::kAct, {.interval = milliseconds{10}}) == 0); }
   SECTION("in a dry run") { CHECK(world.removals(Mode::kDryRun, on) == 0); }
   SECTION("while objects may be unknown") {
     world.store.claimed.reset();
@@ -211,7 +211,7 @@ TEST_CASE("a volume with an object gets this store's owner mark, others get none
   world.store.object.key.name = "data";
   world.store.object.uid = kUid;
   world.service.owners = {{kUid, GENERATE(as<std::string>{}, "", "kube/node-2")}};
-  const OrphanOptions options{.every = milliseconds{10}};
+  const OrphanOptions options{.interval = milliseconds{10}};
   SECTION("marked once") {
     CHECK(world.removals(Mode::kAct, options) == 1);
     CHECK(world.service.owners[kUid] == kOwner);
@@ -228,7 +228,7 @@ TEST_CASE("a volume with an object gets this store's owner mark, others get none
   }
   SECTION("not for good when its object is given up meanwhile") {
     world.service.on_owner = [&world] { world.store.object.removal_wanted = true; };
-    OrphanDetector keeper{world.store, world.service, Mode::kAct, {.every = seconds{600}}};
+    OrphanDetector keeper{world.store, world.service, Mode::kAct, {.interval = seconds{600}}};
     wait_until([&keeper] { return keeper.counts().has_value(); });
     keeper.stop();
     CHECK(world.service.calls.size() == 2);
@@ -239,12 +239,12 @@ TEST_CASE("a volume with an object gets this store's owner mark, others get none
 TEST_CASE("the report of orphans names volumes and objects [R-LEDG-4]", "[reconciler][ledger]") {
   Keeping world;
   world.store.claimed->push_back(claim("22222222-2222-3333-4444-555555555555"));
-  OrphanDetector keeper{world.store, world.service, Mode::kAct, {.every = milliseconds{5}}};
+  OrphanDetector keeper{world.store, world.service, Mode::kAct, {.interval = milliseconds{5}}};
   wait_until([&keeper] { return keeper.counts().has_value(); });
   CHECK(keeper.counts()->orphans == 1);
   CHECK(keeper.counts()->missing == 1);
   CHECK(keeper.report().contains("volume /dev/vg0/" + kOther + " of 8192 bytes, class ssd"));
-  CHECK(keeper.report().contains("its owner mark is this store's"));
+  CHECK(keeper.report().contains("it has the owner tag of this reconciler"));
   CHECK(keeper.report().contains("object topolvm.io/data has no volume 22222222-"));
   keeper.stop();
 }
@@ -254,20 +254,21 @@ TEST_CASE("every record claims its volume, an unusable one hides others [R-LEDG-
   test::DirectoryWorld world;
   world.restart();
   const std::string uid = world.make("data").uid;
-  REQUIRE(world.store().claims().has_value());
-  REQUIRE(world.store().claims()->size() == 1);
-  CHECK(world.store().claims()->front() ==
-        Claim{.key = {.name = "data"}, .uid = uid, .device_class = "ssd", .has_volume = true});
+  REQUIRE(world.store().volume_references().has_value());
+  REQUIRE(world.store().volume_references()->size() == 1);
+  CHECK(world.store().volume_references()->front() ==
+        VolumeReference{
+            .key = {.name = "data"}, .uid = uid, .device_class = "ssd", .has_volume = true});
   world.write("data.yaml", "not: [a manifest");
   world.poll();
-  CHECK(world.store().claims()->size() == 1);
+  CHECK(world.store().volume_references()->size() == 1);
   std::ofstream{world.state() / "topolvm.io_other.record.yaml"} << "nonsense";
   world.restart();
-  CHECK_FALSE(world.store().claims().has_value());
+  CHECK_FALSE(world.store().volume_references().has_value());
 }
 
 TEST_CASE("every object of the node claims its volume [R-LEDG-3]", "[reconciler][ledger]") {
-  kube::ObjectCache cache{"n1"};
+  kube_store::ObjectCache cache{"n1"};
   cache.on_change([](const Key&) {});
   LogicalVolume object;
   object.key.name = "data";
@@ -276,14 +277,15 @@ TEST_CASE("every object of the node claims its volume [R-LEDG-3]", "[reconciler]
   object.spec.vg_name = "vg0";
   object.annotations["topolvm.io/pendingdeletion"] = "";
   cache.put(object);
-  REQUIRE(cache.claims().size() == 1);
-  CHECK(cache.claims().front() == Claim{.key = object.key, .uid = kUid, .vg_name = "vg0"});
+  REQUIRE(cache.volume_references().size() == 1);
+  CHECK(cache.volume_references().front() ==
+        VolumeReference{.key = object.key, .uid = kUid, .vg_name = "vg0"});
   object.status.volume_id = kUid;
   cache.put(object);
-  CHECK(cache.claims().front().has_volume);
+  CHECK(cache.volume_references().front().has_volume);
   object.removal_wanted = true;
   cache.put(object);
-  CHECK_FALSE(cache.claims().front().has_volume);
+  CHECK_FALSE(cache.volume_references().front().has_volume);
 }
 
 TEST_CASE("an object waits for its volume from when it was first seen [R-SERVE-4]",
@@ -292,14 +294,14 @@ TEST_CASE("an object waits for its volume from when it was first seen [R-SERVE-4
   LogicalVolume object;
   object.key.name = "data";
   const ProvisioningTimes::Time start{};
-  times.seen(object, start);
-  times.seen(object, start + seconds{2});
-  CHECK_FALSE(times.finished(object, start + seconds{3}).has_value());
+  times.start_timer(object, start);
+  times.start_timer(object, start + seconds{2});
+  CHECK_FALSE(times.stop_timer(object, start + seconds{3}).has_value());
   object.status.volume_id = kUid;
-  CHECK(times.finished(object, start + seconds{3}) == seconds{3});
-  CHECK_FALSE(times.finished(object, start + seconds{4}).has_value());
-  times.seen(object, start + seconds{5});
-  CHECK_FALSE(times.finished(object, start + seconds{6}).has_value());
+  CHECK(times.stop_timer(object, start + seconds{3}) == seconds{3});
+  CHECK_FALSE(times.stop_timer(object, start + seconds{4}).has_value());
+  times.start_timer(object, start + seconds{5});
+  CHECK_FALSE(times.stop_timer(object, start + seconds{6}).has_value());
 }
 
 TEST_CASE("online snapshots are off by default, and their gate is the phase [R-CLI-14, R-CLI-15]",

@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
-#include "reconciler/lvmd_client/transfer_service.hpp"
-#include "reconciler/model/snapshot_catalog.hpp"
+#include "lib/client/transfer_service.hpp"
+#include "reconciler/stores/stores.hpp"
 
 namespace lvmd::reconciler::test {
 
-class FakeTransfers : public TransferService {
+class FakeTransfers : public client::TransferService {
  public:
   std::vector<std::string> calls;
   // The transfers in lvmd, by operation and id.
@@ -27,7 +27,7 @@ class FakeTransfers : public TransferService {
   // The results of check(), one each.
   std::deque<Result<Transfer>> checks;
   // The arguments of the last Start.
-  RepositoryAccess used;
+  client::RepositoryAccess used;
   std::string used_backup;
   std::string used_snapshot;
 
@@ -44,7 +44,7 @@ class FakeTransfers : public TransferService {
     changed.notify_all();
   }
 
-  Result<Transfer> start(Operation operation, const TransferRequest& request) override {
+  Result<Transfer> start(Operation operation, const client::TransferRequest& request) override {
     static const std::map<Operation, std::string> kCalls{{Operation::kBackup, "backup"},
                                                          {Operation::kRestore, "restore"},
                                                          {Operation::kDelete, "delete"}};
@@ -59,7 +59,8 @@ class FakeTransfers : public TransferService {
     if (begins) transfer = {.phase = TransferPhase::kRunning, .step = "mounting"};
     return transfer;
   }
-  Result<Transfer> check(const std::string& id, const RepositoryAccess& repository) override {
+  Result<Transfer> check(const std::string& id,
+                         const client::RepositoryAccess& repository) override {
     calls.push_back("check " + id + " at " + repository.location);
     used = repository;
     if (checks.empty()) return fail(Code::kUnavailable, "no more answers");

@@ -9,13 +9,13 @@
 #include <utility>
 #include <variant>
 
-#include "reconciler/app/plan.hpp"
+#include "reconciler/app/reconciliation.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::reconciler::test {
 
-inline constexpr Bytes kWanted{1073741824};
+inline constexpr Quantity kWanted{1073741824};
 inline const LocationName kStorage{.namespace_name = "backups", .name = "s3"};
 inline const SnapshotClass kOnline{.mode = "online", .storage = kStorage};
 inline const std::string kBase = "s3:https://minio/bucket";
@@ -71,7 +71,7 @@ inline SnapshotStatus transfer_status(Operation operation, SnapshotPhase phase) 
 
 // The object's whole status after a report of `snapshot`.
 inline VolumeStatus with_snapshot(const LogicalVolume& object, SnapshotStatus snapshot) {
-  return merge(object, report_of(object, std::move(snapshot)));
+  return merge(object, snapshot_update(object, std::move(snapshot)));
 }
 
 inline LogicalVolume backed_up(SnapshotPhase phase) {
@@ -123,7 +123,7 @@ struct Observed {
 // As if the store had reported that the object has no copies.
 inline Step plan(const LogicalVolume& object, const Observed& observed) {
   SnapshotObserved snapshot = observed.snapshot;
-  snapshot.copies.emplace();
+  snapshot.dependents.emplace();
   return reconciler::plan(object, observed.volume, snapshot);
 }
 
@@ -137,7 +137,8 @@ S step_of(const Step& step) {
 // The whole status that the next step writes.
 inline VolumeStatus written(const LogicalVolume& object, const Observed& observed) {
   const Step step = plan(object, observed);
-  if (const auto* const report = get_kind<WriteReport>(step)) return merge(object, report->report);
+  if (const auto* const report = get_kind<WriteSnapshotStatus>(step))
+    return merge(object, report->report);
   return merge(object, step_of<WriteStatus>(step).status);
 }
 

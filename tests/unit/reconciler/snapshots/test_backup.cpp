@@ -215,20 +215,22 @@ TEST_CASE("the deletion of a backup waits for its restores [R-ONLINE-15]", "[rec
   world.store.object = removed(backed_up(SnapshotPhase::kSucceeded));
   world.catalog.classes.clear();
   SECTION("a restore has not succeeded") {
-    world.store.find_copies = [] { return Copies{restored(SnapshotPhase::kFailed)}; };
+    world.store.find_dependents = [] { return Copies{restored(SnapshotPhase::kFailed)}; };
   }
   SECTION("an object appears after the first list") {
-    world.store.find_copies = [&world] {
+    world.store.find_dependents = [&world] {
       return world.snapshot().operation == Operation::kDelete ? Copies{new_clone()} : Copies{};
     };
   }
   SECTION("the objects cannot be listed") {
-    world.store.find_copies = []() -> Result<Copies> { return fail(Code::kNotFound, "no kind"); };
+    world.store.find_dependents = []() -> Result<Copies> {
+      return fail(Code::kNotFound, "no kind");
+    };
   }
   CHECK(world.reconcile(1) == ReconcileResult::kRetry);
   CHECK(world.transfers.calls.empty());
   CHECK(world.condition("SnapshotDeleteEnsured").status == "False");
-  world.store.find_copies = [] {
+  world.store.find_dependents = [] {
     return Copies{restored(SnapshotPhase::kSucceeded), removed(restored(SnapshotPhase::kRunning))};
   };
   CHECK(world.reconcile(2) == ReconcileResult::kWaiting);
@@ -240,7 +242,7 @@ TEST_CASE("a backup that a restore waits for is not cancelled [R-ONLINE-15]",
   OnlineWorld world;
   world.begin_backup();
   world.store.object.removal_wanted = true;
-  world.store.find_copies = [] {
+  world.store.find_dependents = [] {
     return std::vector<LogicalVolume>{restored(SnapshotPhase::kPending)};
   };
   CHECK(world.reconcile() == ReconcileResult::kWaiting);

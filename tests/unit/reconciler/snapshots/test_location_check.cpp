@@ -4,12 +4,11 @@
 #include <optional>
 #include <string>
 
-#include "lvmd/base/reason.hpp"
-#include "reconciler/kube/backup_location_handler.hpp"
-#include "reconciler/kube/backup_location_json.hpp"
-#include "reconciler/kube/kube_api.hpp"
-#include "reconciler/model/reason.hpp"
-#include "reconciler/snapshots/location_check.hpp"
+#include "lib/api/reason.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/kube/kube_api.hpp"
+#include "reconciler/snapshots/backup_location_controller.hpp"
+#include "reconciler/stores/kube/backup_locations.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -18,7 +17,7 @@ using nlohmann::json;
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
-using StorageStep = CheckPlan::Step;
+using StorageStep = CheckPlan::Stage;
 
 namespace {
 
@@ -36,7 +35,7 @@ BackupLocationStatus told(BackupLocationPhase phase, const std::string& node = "
   return {.phase = phase, .message = "", .node = node, .observed_generation = 2};
 }
 
-LocationView sight(milliseconds unchanged = seconds{0}, unsigned failures = 0) {
+LocalCheckState sight(milliseconds unchanged = seconds{0}, unsigned failures = 0) {
   return {.node = "n1", .unchanged = unchanged, .failures = failures, .jitter = 0.5};
 }
 
@@ -48,9 +47,9 @@ Result<Transfer> failed_check(bool transient) {
                                          .transient = transient}};
 }
 
-CheckFinding found(const Result<Transfer>& answer,
+CheckOutcome found(const Result<Transfer>& answer,
                    const BackupLocation& of = storage(told(BackupLocationPhase::kPending))) {
-  return finding_of(of, answer, "n1", kNow);
+  return evaluate_check(of, answer, "n1", kNow);
 }
 
 json object() {
@@ -119,7 +118,7 @@ TEST_CASE("an Error is checked again, earlier when its cause is transient [R-STO
 
 TEST_CASE("a claim names the node and the generation of the spec [R-STORE-2]",
           "[reconciler][storage]") {
-  CHECK(check_claim(storage(), "n1", kNow) ==
+  CHECK(claimed_status(storage(), "n1", kNow) ==
         BackupLocationStatus{.phase = BackupLocationPhase::kPending,
                              .last_checked = kNow,
                              .node = "n1",
@@ -133,30 +132,30 @@ TEST_CASE("a successful check is Ready, a failed one is Error with lvmd's messag
   CHECK(ready.status->phase == BackupLocationPhase::kReady);
   CHECK(ready.status->message.empty());
   CHECK(ready.status->last_checked == kNow);
-  CHECK_FALSE(ready.is_passing);
+  CHECK_FALSE(ready.should_retry);
   for (const bool transient : {false, true}) {
     const auto error = found(failed_check(transient));
     REQUIRE(error.status.has_value());
     CHECK(error.status->phase == BackupLocationPhase::kError);
     CHECK(error.status->message == "nobody answers");
-    CHECK(error.is_passing == transient);
+    CHECK(error.should_retry == transient);
   }
   CHECK_FALSE(found(Transfer{.phase = TransferPhase::kCancelled}).status.has_value());
 }
 
 TEST_CASE("an unusable spec or secret is Error [R-STORE-3]", "[reconciler][storage]") {
-  const auto invalid = found(std::unexpected(
-      make_error(Code::kFailedPrecondition, "no bucket").because(own_reason::kInvalidStorage)));
+  const auto invalid = found(std::unexpected(make_error(Code::kFailedPrecondition, "no bucket")
+                                                 .because(reconciler_reason::kInvalidStorage)));
   REQUIRE(invalid.status.has_value());
   CHECK(invalid.status->phase == BackupLocationPhase::kError);
   CHECK(invalid.status->message == "no bucket");
-  CHECK_FALSE(invalid.is_passing);
+  CHECK_FALSE(invalid.should_retry);
   // It may come.
   const auto missing = found(std::unexpected(
-      make_error(Code::kUnavailable, "no secret").because(own_reason::kNoCredentials)));
+      make_error(Code::kUnavailable, "no secret").because(reconciler_reason::kNoCredentials)));
   REQUIRE(missing.status.has_value());
   CHECK(missing.status->phase == BackupLocationPhase::kError);
-  CHECK(missing.is_passing);
+  CHECK(missing.should_retry);
   CHECK(found(std::unexpected(make_error(Code::kInvalidArgument, "below no root"))).status->phase ==
         BackupLocationPhase::kError);
 }
@@ -168,7 +167,7 @@ TEST_CASE("a failure that is not about the location is no result, and is reporte
   REQUIRE(waiting.status.has_value());
   CHECK(waiting.status->phase == BackupLocationPhase::kPending);
   CHECK(waiting.status->message == busy.message);
-  CHECK(waiting.is_passing);
+  CHECK(waiting.should_retry);
   CHECK_FALSE(found(std::unexpected(busy), storage(waiting.status)).status.has_value());
   // An Error stays what it is.
   CHECK_FALSE(
@@ -178,32 +177,32 @@ TEST_CASE("a failure that is not about the location is no result, and is reporte
         make_error(Code::kFailedPrecondition, "no restic").because(reason::kResticUnusable),
         make_error(Code::kAlreadyExists, "of before").because(reason::kTransferDiffers)}) {
     const auto none = found(std::unexpected(error));
-    CHECK(none.is_passing);
+    CHECK(none.should_retry);
     CHECK(none.status->phase == BackupLocationPhase::kPending);
   }
   const auto away = found(std::unexpected(
-      make_error(Code::kUnavailable, "no lvmd").because(own_reason::kLvmdUnreachable)));
+      make_error(Code::kUnavailable, "no lvmd").because(reconciler_reason::kLvmdUnreachable)));
   CHECK_FALSE(away.status.has_value());
 }
 
 TEST_CASE("a location is checked where no claim has its repository [R-STORE-3]",
           "[reconciler][storage]") {
-  CHECK(check_repository("s3:https://minio/bucket") == "s3:https://minio/bucket/.lvmd-check");
-  CHECK(check_repository("rest:https://host/") == "rest:https://host/.lvmd-check");
+  CHECK(repository_for_check("s3:https://minio/bucket") == "s3:https://minio/bucket/.lvmd-check");
+  CHECK(repository_for_check("rest:https://host/") == "rest:https://host/.lvmd-check");
 }
 
 TEST_CASE("a backup location without the field is validated [R-STORE-1]", "[reconciler][kube]") {
-  CHECK(kube::location_from_json(object()).value() == storage());
+  CHECK(kube_store::location_from_json(object()).value() == storage());
   json other = object();
   other["spec"]["validateOnCreate"] = false;
-  CHECK_FALSE(kube::location_from_json(other)->validate);
+  CHECK_FALSE(kube_store::location_from_json(other)->validate);
   other["spec"]["validateOnCreate"] = true;
-  CHECK(kube::location_from_json(other)->validate);
+  CHECK(kube_store::location_from_json(other)->validate);
   other["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z";
-  CHECK(kube::location_from_json(other)->removal_wanted);
+  CHECK(kube_store::location_from_json(other)->removal_wanted);
   other["metadata"].erase("uid");
-  CHECK_FALSE(kube::location_from_json(other));
-  CHECK_FALSE(kube::parse_backup_location("no json"));
+  CHECK_FALSE(kube_store::location_from_json(other));
+  CHECK_FALSE(kube_store::parse_backup_location("no json"));
 }
 
 TEST_CASE("a location's status is read as it was written, and its version is checked [R-STORE-2]",
@@ -213,25 +212,25 @@ TEST_CASE("a location's status is read as it was written, and its version is che
                                     .last_checked = kNow,
                                     .node = "n1",
                                     .observed_generation = 2};
-  const json patch = json::parse(kube::location_status_patch(storage(), status));
+  const json patch = json::parse(kube_store::location_status_patch(storage(), status));
   CHECK(patch["metadata"] == json{{"resourceVersion", "7"}});
   CHECK(patch.size() == 2);
   json written = object();
   written["status"] = patch["status"];
-  CHECK(kube::location_from_json(written)->status == status);
-  const json claim =
-      json::parse(kube::location_status_patch(storage(), check_claim(storage(), "n1", kNow)));
+  CHECK(kube_store::location_from_json(written)->status == status);
+  const json claim = json::parse(
+      kube_store::location_status_patch(storage(), claimed_status(storage(), "n1", kNow)));
   CHECK(claim["status"]["message"].is_null());
-  CHECK(json::accept(kube::location_status_patch(storage(), {.message = "\xff\xfe"})));
+  CHECK(json::accept(kube_store::location_status_patch(storage(), {.message = "\xff\xfe"})));
   written["status"]["phase"] = "Unheard of";
-  CHECK_FALSE(kube::location_from_json(written)->status.has_value());
+  CHECK_FALSE(kube_store::location_from_json(written)->status.has_value());
 }
 
 TEST_CASE(
     "the locations of one namespace are watched, and what is not listed is removed [R-STORE-1]",
     "[reconciler][kube]") {
   int changes = 0;
-  kube::BackupLocationHandler collection{"lvmd-snapshots", [&changes] { ++changes; }};
+  kube_store::BackupLocationHandler collection{"lvmd-snapshots", [&changes] { ++changes; }};
   CHECK(collection.path() ==
         "/apis/topolvm.io/v1/namespaces/lvmd-snapshots/snapshotbackupstorages");
   CHECK(kube::backup_location_path({.namespace_name = "a", .name = "b/c"}) ==
@@ -258,7 +257,7 @@ TEST_CASE("a long message about a location is truncated, and written once [R-RIG
   CHECK(found(invalid).status.value().message.size() == 1024);
   const Result<Transfer> no_slot =
       std::unexpected(make_error(Code::kResourceExhausted, "{}", input));
-  const CheckFinding first = found(no_slot);
+  const CheckOutcome first = found(no_slot);
   CHECK(first.status.value().message.size() == 1024);
   CHECK_FALSE(found(no_slot, storage(first.status)).status.has_value());
 }

@@ -2,7 +2,7 @@
 // of performSnapshotBackup() that it is.
 #include <string>
 
-#include "reconciler/app/plan.hpp"
+#include "reconciler/app/reconciliation.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
@@ -34,7 +34,7 @@ TEST_CASE("backup: an online snapshot becomes Pending once its volume exists [R-
   }
   SECTION("the volume is grown first, as ever") {
     LogicalVolume small = snapshot;
-    small.status.current_size = Bytes{4096};
+    small.status.current_size = Quantity{4096};
     CHECK(plan(small, {.snapshot = {.online = enabled()}}) == Step{Resize{kWanted}});
   }
   SECTION("a volume without a source has no class") {
@@ -57,7 +57,8 @@ TEST_CASE(
   observed.volume.source = origin_source();
   CHECK(plan(snapshot, observed) == Step{FindPersistentVolume{"pvc-1"}});
   observed.snapshot.persistent_volume = LookedUp<PersistentVolume>{};
-  CHECK(step_of<TransferUnmet>(plan(snapshot, observed)).error.reason == "NO_PERSISTENT_VOLUME");
+  CHECK(step_of<UnmetTransferPrecondition>(plan(snapshot, observed)).error.reason ==
+        "NO_PERSISTENT_VOLUME");
   observed.snapshot.persistent_volume->found =
       PersistentVolume{.claim_namespace = "shop", .claim_name = "data"};
   const SnapshotStatus named = snapshot_in(snapshot, observed);
@@ -97,7 +98,7 @@ TEST_CASE("credentials are sent only to repositories within their backup locatio
   LogicalVolume snapshot = backed_up(SnapshotPhase::kPending);
   snapshot.status.snapshot->repository = repository;
   const Step step = plan(snapshot, {.snapshot = {.online = enabled(), .location_base = kBase}});
-  CHECK(step_of<TransferUnmet>(step).error.reason == "FOREIGN_REPOSITORY");
+  CHECK(step_of<UnmetTransferPrecondition>(step).error.reason == "FOREIGN_REPOSITORY");
 }
 
 TEST_CASE("is operation running? Then its state is read, and its end awaited [R-ONLINE-7]",
@@ -158,26 +159,27 @@ TEST_CASE("backup: execute succeeded [R-ONLINE-5, R-ONLINE-7]", "[reconciler][on
 
   SECTION("its volume is removed, which a condition tells") {
     CHECK(plan(snapshot, {.snapshot = {.online = enabled()}}) == Step{RemoveSnapshotVolume{}});
-    snapshot.status = written(snapshot, {.snapshot = {.online = enabled(), .cleaned = true}});
+    snapshot.status =
+        written(snapshot, {.snapshot = {.online = enabled(), .volume_removed = true}});
     CHECK(condition_in(snapshot.status, "LVMSnapshotCleaned").status == "True");
     CHECK(snapshot.status.volume_id == "uid-s");
     CHECK(plan(snapshot, {.snapshot = {.online = enabled()}}) == Step{Nothing{}});
   }
   SECTION("it never grows") {
     snapshot.spec.size = "2Gi";
-    CHECK(plan(snapshot, {.snapshot = {.online = enabled(), .cleaned = true}}) !=
-          Step{Resize{Bytes{2 * kWanted.value}}});
+    CHECK(plan(snapshot, {.snapshot = {.online = enabled(), .volume_removed = true}}) !=
+          Step{Resize{Quantity{2 * kWanted.value}}});
     CHECK(plan(snapshot, {}) == Step{Nothing{}});
   }
 }
 
 TEST_CASE("a stored snapshot is recognised, and its volume is not missing [R-LEDG-2]",
           "[reconciler][online]") {
-  CHECK(is_stored(backed_up(SnapshotPhase::kSucceeded)));
-  CHECK_FALSE(is_stored(backed_up(SnapshotPhase::kRunning)));
-  CHECK_FALSE(is_stored(backed_up(SnapshotPhase::kFailed)));
-  CHECK_FALSE(is_stored(restored(SnapshotPhase::kSucceeded)));
-  CHECK_FALSE(is_stored(snapshot_object()));
+  CHECK(is_backed_up(backed_up(SnapshotPhase::kSucceeded)));
+  CHECK_FALSE(is_backed_up(backed_up(SnapshotPhase::kRunning)));
+  CHECK_FALSE(is_backed_up(backed_up(SnapshotPhase::kFailed)));
+  CHECK_FALSE(is_backed_up(restored(SnapshotPhase::kSucceeded)));
+  CHECK_FALSE(is_backed_up(snapshot_object()));
 }
 
 TEST_CASE(

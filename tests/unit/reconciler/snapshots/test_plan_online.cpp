@@ -2,7 +2,7 @@
 // names the branch of the flow that it is.
 #include <optional>
 
-#include "reconciler/app/plan.hpp"
+#include "reconciler/app/reconciliation.hpp"
 #include "reconciler/snapshots/online_snapshot.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
@@ -68,7 +68,7 @@ TEST_CASE(
   }
   SECTION("no class: snapshot LV mode, with its own rules [R-SRC-4]") {
     observed.snapshot.source_class = LookedUp<SnapshotClass>{};
-    const Error error = step_of<Unmet>(plan(clone, observed)).error;
+    const Error error = step_of<UnmetPrecondition>(plan(clone, observed)).error;
     CHECK(error.code == Code::kFailedPrecondition);  // Another node.
     observed.volume.source->node_name = "n2";
     CHECK(plan(clone, observed) == Step{AddFinalizer{}});
@@ -87,7 +87,7 @@ TEST_CASE(
   }
   SECTION("no source") {
     observed.volume.source = Source{};
-    CHECK(step_of<Unmet>(plan(clone, observed)).error.code == Code::kNotFound);
+    CHECK(step_of<UnmetPrecondition>(plan(clone, observed)).error.code == Code::kNotFound);
   }
 }
 
@@ -123,15 +123,15 @@ TEST_CASE(
   }
   SECTION("another object of the source's name is not what was decided for") {
     observed.volume.source->uid = "uid-x";
-    CHECK(step_of<Unmet>(plan(clone, observed)).error.reason == "SOURCE_REPLACED");
+    CHECK(step_of<UnmetPrecondition>(plan(clone, observed)).error.reason == "SOURCE_REPLACED");
   }
   SECTION("smaller than the source") {
-    observed.volume.source->size = Bytes{kWanted.value + 4096};
-    CHECK(step_of<Unmet>(plan(clone, observed)).error.code == Code::kOutOfRange);
+    observed.volume.source->size = Quantity{kWanted.value + 4096};
+    CHECK(step_of<UnmetPrecondition>(plan(clone, observed)).error.code == Code::kOutOfRange);
   }
   SECTION("the source's size is not known yet") {
     observed.volume.source->size.reset();
-    CHECK(step_of<Unmet>(plan(clone, observed)).error.code == Code::kUnavailable);
+    CHECK(step_of<UnmetPrecondition>(plan(clone, observed)).error.code == Code::kUnavailable);
   }
 }
 

@@ -1,6 +1,6 @@
 // plan() for an object of an online snapshot, or of a volume restored from one, that is to go.
 
-#include "reconciler/app/plan.hpp"
+#include "reconciler/app/reconciliation.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
@@ -100,6 +100,6 @@ TEST_CASE("finalization of a restored volume: cancel, RemoveLV, remove the final
 TEST_CASE("the cleaned snapshot of a backup that is to go is no removal of the object",
           "[reconciler][online]") {
   const LogicalVolume snapshot = removed(backed_up(SnapshotPhase::kSucceeded));
-  CHECK(snapshot_in(snapshot, {.snapshot = {.online = enabled(), .cleaned = true}}).operation ==
-        Operation::kDelete);
+  CHECK(snapshot_in(snapshot, {.snapshot = {.online = enabled(), .volume_removed = true}})
+            .operation == Operation::kDelete);
 }

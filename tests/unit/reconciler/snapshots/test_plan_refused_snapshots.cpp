@@ -2,7 +2,7 @@
 // off, or another operator wrote it.
 #include <string>
 
-#include "reconciler/app/plan.hpp"
+#include "reconciler/app/reconciliation.hpp"
 #include "reconciler/volumes/event.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
@@ -96,7 +96,7 @@ TEST_CASE("enabling online snapshots again clears the refusal [R-ONLINE-14]",
 TEST_CASE("another operator's backup keeps its local snapshot [R-ONLINE-13]",
           "[reconciler][online]") {
   const LogicalVolume snapshot = foreign(backed_up(SnapshotPhase::kSucceeded));
-  CHECK_FALSE(is_stored(snapshot));
+  CHECK_FALSE(is_backed_up(snapshot));
   const VolumeStatus status = written(snapshot, {.snapshot = {.online = enabled()}});
   CHECK(condition_in(status, "LVMSnapshotCleaned").status == "False");
   CHECK(condition_in(status, "LVMSnapshotCleaned").reason == "ForeignSnapshot");
@@ -135,7 +135,7 @@ TEST_CASE("nothing is created from a source that another operator stored [R-ONLI
   const Observed observed{
       .volume = {.looked_up = true, .source = snapshot_source(backup)},
       .snapshot = {.online = enabled(), .source_class = LookedUp<SnapshotClass>{kOnline}}};
-  const Error error = step_of<Unmet>(plan(new_clone(), observed)).error;
+  const Error error = step_of<UnmetPrecondition>(plan(new_clone(), observed)).error;
   CHECK(error.code == Code::kFailedPrecondition);
   CHECK(error.reason == "FOREIGN_SNAPSHOT");
 }

@@ -2,7 +2,7 @@
 // performSnapshotRestore() that it is.
 #include <optional>
 
-#include "reconciler/app/plan.hpp"
+#include "reconciler/app/reconciliation.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/online_objects.hpp"
 
@@ -17,14 +17,16 @@ TEST_CASE("restore: the PersistentVolume is awaited [R-ONLINE-3]", "[reconciler]
   SECTION("spec.name is empty") {
     volume.spec.name.clear();
     observed.snapshot.persistent_volume = LookedUp<PersistentVolume>{};
-    CHECK(step_of<TransferUnmet>(plan(volume, observed)).error.code == Code::kFailedPrecondition);
+    CHECK(step_of<UnmetTransferPrecondition>(plan(volume, observed)).error.code ==
+          Code::kFailedPrecondition);
   }
   SECTION("it is looked for") {
     CHECK(plan(volume, observed) == Step{FindPersistentVolume{"pvc-2"}});
   }
   SECTION("not found") {
     observed.snapshot.persistent_volume = LookedUp<PersistentVolume>{};
-    CHECK(step_of<TransferUnmet>(plan(volume, observed)).error.code == Code::kUnavailable);
+    CHECK(step_of<UnmetTransferPrecondition>(plan(volume, observed)).error.code ==
+          Code::kUnavailable);
   }
   SECTION("exists") {
     observed.snapshot.persistent_volume = LookedUp<PersistentVolume>{PersistentVolume{}};
@@ -46,13 +48,14 @@ TEST_CASE("restore: from the repository of the source's backup, once that is sto
   SECTION("its backup is on its way") {
     observed.volume.source =
         snapshot_source(transfer_status(Operation::kBackup, SnapshotPhase::kRunning));
-    const Error error = step_of<TransferUnmet>(plan(volume, observed)).error;
+    const Error error = step_of<UnmetTransferPrecondition>(plan(volume, observed)).error;
     CHECK(error.code == Code::kUnavailable);
     CHECK(error.reason == "SOURCE_NOT_STORED");
   }
   SECTION("it has none yet") {
     observed.volume.source = snapshot_source(std::nullopt);
-    CHECK(step_of<TransferUnmet>(plan(volume, observed)).error.code == Code::kUnavailable);
+    CHECK(step_of<UnmetTransferPrecondition>(plan(volume, observed)).error.code ==
+          Code::kUnavailable);
   }
   SECTION("it is there") {
     SnapshotStatus backup = transfer_status(Operation::kBackup, SnapshotPhase::kSucceeded);
@@ -66,7 +69,7 @@ TEST_CASE("restore: from the repository of the source's backup, once that is sto
   }
   SECTION("it is gone") {
     observed.volume.source = Source{};
-    CHECK(step_of<TransferUnmet>(plan(volume, observed)).error.code == Code::kNotFound);
+    CHECK(step_of<UnmetTransferPrecondition>(plan(volume, observed)).error.code == Code::kNotFound);
   }
 }
 
@@ -97,7 +100,7 @@ TEST_CASE("restore: complete, running, succeeded, failed [R-ONLINE-6]", "[reconc
   SECTION("a restored volume grows as any other") {
     LogicalVolume volume = restored(SnapshotPhase::kSucceeded);
     volume.spec.size = "2Gi";
-    CHECK(plan(volume, observed) == Step{Resize{Bytes{2 * kWanted.value}}});
+    CHECK(plan(volume, observed) == Step{Resize{Quantity{2 * kWanted.value}}});
   }
 }
 
@@ -105,6 +108,6 @@ TEST_CASE("a restore without a status is not started on a volume that may be in 
           "[reconciler][online]") {
   LogicalVolume volume = restored(SnapshotPhase::kSucceeded);
   volume.status.snapshot.reset();
-  CHECK(step_of<TransferUnmet>(plan(volume, {.snapshot = {.online = enabled()}})).error.reason ==
-        "RESTORE_UNKNOWN");
+  CHECK(step_of<UnmetTransferPrecondition>(plan(volume, {.snapshot = {.online = enabled()}}))
+            .error.reason == "RESTORE_UNKNOWN");
 }

@@ -2,9 +2,9 @@
 // it is tried again.
 #include <string>
 
-#include "reconciler/app/plan.hpp"
-#include "reconciler/csi/csi_change.hpp"
-#include "reconciler/model/text_limit.hpp"
+#include "lib/api/text_limit.hpp"
+#include "reconciler/app/reconciliation.hpp"
+#include "reconciler/csi_status/csi_change.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "tests/catch_runner/catch.hpp"
@@ -104,7 +104,7 @@ TEST_CASE("an unmet precondition of a transfer is in its condition, and never in
        {backed_up(SnapshotPhase::kSucceeded), "LVMSnapshotCleaned"},
        {restored(SnapshotPhase::kPending), "RestoreReady"},
        {removed(backed_up(SnapshotPhase::kSucceeded)), "SnapshotDeleteEnsured"}}));
-  const VolumeStatus status = merge(volume, blocked_report(volume, error));
+  const VolumeStatus status = merge(volume, blocked_update(volume, error));
   CHECK(condition_in(status, type).status == "False");
   CHECK(condition_in(status, type).reason == "NoCredentials");
   CHECK(status.code == 0);
@@ -131,7 +131,7 @@ TEST_CASE("each long text of a volume's status is truncated [R-RIGHT-9]", "[reco
   subject.status.snapshot = pending_restore(subject);
   CHECK(subject.status.snapshot->retry_requested_at.size() == 256);
   CHECK(subject.status.snapshot->retry_requested_at == retry_request(subject));
-  CHECK(blocked_report(subject, error).snapshot.value().message == truncated);
+  CHECK(blocked_update(subject, error).snapshot.value().message == truncated);
   const SnapshotStatus outcome = lvmd::reconciler::advance(
       *subject.status.snapshot, refused_transfer(Operation::kRestore, error).value());
   CHECK(outcome.message == truncated);

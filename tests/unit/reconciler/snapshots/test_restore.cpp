@@ -83,7 +83,7 @@ TEST_CASE("a restore that waits for its source's backup is retried when that cha
   CHECK(world.transfers.calls.empty());
   ObjectTracker tracker;
   world.progress.failures = 1;
-  tracker.note(world.progress);
+  tracker.save(world.progress);
   CHECK(tracker.waiting_for({.name = "snapshot-1"}) == std::vector<Key>{world.store.object.key});
   CHECK(tracker.waiting_for({.name = "snapshot-2"}).empty());
 }
@@ -111,10 +111,10 @@ TEST_CASE("a restore from a deleted source begins at once, or is refused [R-ONLI
   }
   SECTION("the deletion began before the decision") {
     source.status.snapshot = pending_deletion(source);
-    CHECK(check_copies(source, {world.store.object}).has_value());
+    CHECK(check_dependents(source, {world.store.object}).has_value());
     CHECK(world.reconcile() == ReconcileResult::kRefused);
     CHECK(world.service.volumes.empty());
-    CHECK_FALSE(check_copies(source, {world.store.object}).has_value());
+    CHECK_FALSE(check_dependents(source, {world.store.object}).has_value());
   }
 }
 

@@ -5,6 +5,7 @@
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/reconciler/snapshots/fake_transfers.hpp"
 
+using namespace lvmd;
 using namespace lvmd::reconciler;
 using namespace lvmd::reconciler::test;
 

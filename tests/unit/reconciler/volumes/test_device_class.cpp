@@ -32,7 +32,7 @@ TEST_CASE("growth and removal read the classes too, a settled object does not [R
           "[reconciler][plan]") {
   LogicalVolume volume = older_object();
   volume.has_metadata = volume.has_finalizer = true;
-  volume.status = {.volume_id = "uid-1", .current_size = Bytes{1 << 20}};
+  volume.status = {.volume_id = "uid-1", .current_size = Quantity{1 << 20}};
   CHECK(plan_volume(volume, {}) == VolumeStep{FindClasses{}});
   CHECK(plan_volume(volume, {.classes = Classes{{"ssd", true}}}) == VolumeStep{Resize{{1 << 30}}});
   volume.removal_wanted = volume.removal_begun = true;
@@ -42,7 +42,7 @@ TEST_CASE("growth and removal read the classes too, a settled object does not [R
         VolumeStep{RemoveFinalizer{}});
   LogicalVolume settled = older_object();
   settled.has_metadata = settled.has_finalizer = true;
-  settled.status = {.volume_id = "uid-1", .current_size = Bytes{1 << 30}};
+  settled.status = {.volume_id = "uid-1", .current_size = Quantity{1 << 30}};
   CHECK(std::holds_alternative<WriteStatus>(plan_volume(settled, {})));
 }
 
@@ -65,7 +65,7 @@ TEST_CASE("the name of the default class is read before a volume is created in i
   CHECK(device_class_of(volume, {})->empty());
   SECTION("a volume that is there stays in the class that it was made in") {
     volume.has_metadata = volume.has_finalizer = true;
-    volume.status = {.volume_id = "uid-1", .current_size = Bytes{1 << 20}};
+    volume.status = {.volume_id = "uid-1", .current_size = Quantity{1 << 20}};
     CHECK(plan_volume(volume, {}) == VolumeStep{Resize{{1 << 30}}});
   }
   SECTION("a removal goes on without it") {
@@ -79,8 +79,8 @@ TEST_CASE("several classes without the volume are ambiguous, but not for a remov
   LogicalVolume volume = older_object();
   const Classes classes{{"ssd", false}, {"thin", false}};
   const VolumeStep step = plan_volume(volume, {.classes = classes});
-  REQUIRE(std::holds_alternative<Unmet>(step));
-  const Error& error = std::get<Unmet>(step).error;
+  REQUIRE(std::holds_alternative<UnmetPrecondition>(step));
+  const Error& error = std::get<UnmetPrecondition>(step).error;
   CHECK(error.code == Code::kFailedPrecondition);
   CHECK(error.message.contains("ssd"));
   CHECK(error.message.contains("thin"));
@@ -93,6 +93,6 @@ TEST_CASE("a volume group without a usable class is awaited, also for a removal 
   LogicalVolume volume = older_object();
   volume.has_finalizer = volume.removal_wanted = volume.removal_begun = GENERATE(false, true);
   const VolumeStep step = plan_volume(volume, {.classes = Classes{}});
-  REQUIRE(std::holds_alternative<Unmet>(step));
-  CHECK(std::get<Unmet>(step).error.code == Code::kUnavailable);
+  REQUIRE(std::holds_alternative<UnmetPrecondition>(step));
+  CHECK(std::get<UnmetPrecondition>(step).error.code == Code::kUnavailable);
 }

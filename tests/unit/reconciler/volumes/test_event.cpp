@@ -2,15 +2,14 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "reconciler/kube/event_aggregator.hpp"
-#include "reconciler/kube/event_json.hpp"
+#include "reconciler/stores/kube/events.hpp"
 #include "reconciler/volumes/event.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
 using namespace lvmd::reconciler;
-using namespace lvmd::reconciler::kube;
+using namespace lvmd::reconciler::kube_store;
 using namespace std::chrono_literals;
 
 namespace {
@@ -26,7 +25,7 @@ LogicalVolume object() {
 }
 
 VolumeStatus made_status(std::int64_t size) {
-  return {.volume_id = "uid-1", .current_size = Bytes{size}};
+  return {.volume_id = "uid-1", .current_size = Quantity{size}};
 }
 
 }  // namespace
@@ -35,7 +34,7 @@ TEST_CASE("a created or resized volume is an event, any other write is not [R-EV
           "[reconciler][plan]") {
   LogicalVolume volume = object();
   CHECK(event_of(volume, made_status(1 << 30)) ==
-        Event{.reason = "Created", .message = "created volume uid-1 of 1Gi"});
+        Event{.reason = "Created", .message = "created volume uid-1 of size 1Gi"});
   volume.status = made_status(1 << 30);
   CHECK(event_of(volume, made_status(1LL << 31)) ==
         Event{.reason = "Resized", .message = "resized volume uid-1 from 1Gi to 2Gi"});
@@ -75,7 +74,7 @@ TEST_CASE("a new failure is an event, transient or not [R-EVENT-1]", "[reconcile
         Event{.is_warning = true, .reason = "CreateFailed", .message = "no luck"});
   volume.status = failed;
   CHECK_FALSE(event_of(volume, failed));
-  CHECK_FALSE(event_of(volume, renewed_status(volume)));
+  CHECK_FALSE(event_of(volume, status_without_failure(volume)));
   volume.status = made_status(1 << 30);
   CHECK(event_of(volume, failed_status(volume, error))->reason == "ResizeFailed");
   volume.removal_wanted = true;
@@ -86,13 +85,13 @@ TEST_CASE("events of one kind are one, and written once a minute at most [R-EVEN
           "[reconciler][kube]") {
   EventAggregator aggregator;
   const Event failed{.is_warning = true, .reason = "CreateFailed", .message = "no space"};
-  const auto first = aggregator.note(object(), failed, kFirstEvent);
+  const auto first = aggregator.add(object(), failed, kFirstEvent);
   REQUIRE(first.has_value());
   CHECK_FALSE(first->exists);
   CHECK(first->count == 1);
-  CHECK_FALSE(aggregator.note(object(), failed, kFirstEvent + 1s));
-  CHECK_FALSE(aggregator.note(object(), failed, kFirstEvent + 59s));
-  const auto later = aggregator.note(object(), failed, kFirstEvent + 60s);
+  CHECK_FALSE(aggregator.add(object(), failed, kFirstEvent + 1s));
+  CHECK_FALSE(aggregator.add(object(), failed, kFirstEvent + 59s));
+  const auto later = aggregator.add(object(), failed, kFirstEvent + 60s);
   REQUIRE(later.has_value());
   CHECK(later->exists);
   CHECK(later->name == first->name);
@@ -105,14 +104,14 @@ TEST_CASE("another reason, another object and another hour begin a new series [R
           "[reconciler][kube]") {
   EventAggregator aggregator;
   const Event event{.reason = "Resized"};
-  REQUIRE(aggregator.note(object(), event, kFirstEvent));
+  REQUIRE(aggregator.add(object(), event, kFirstEvent));
   LogicalVolume other = object();
   other.uid = "uid-2";
-  CHECK_FALSE(aggregator.note(other, event, kFirstEvent + 1s)->exists);
-  CHECK_FALSE(aggregator.note(object(), {.reason = "Created"}, kFirstEvent + 2s)->exists);
-  CHECK_FALSE(aggregator.note(object(), event, kFirstEvent + 1h)->exists);
+  CHECK_FALSE(aggregator.add(other, event, kFirstEvent + 1s)->exists);
+  CHECK_FALSE(aggregator.add(object(), {.reason = "Created"}, kFirstEvent + 2s)->exists);
+  CHECK_FALSE(aggregator.add(object(), event, kFirstEvent + 1h)->exists);
   aggregator.forget(object(), event);
-  CHECK_FALSE(aggregator.note(object(), event, kFirstEvent + 1h + 1s)->exists);
+  CHECK_FALSE(aggregator.add(object(), event, kFirstEvent + 1h + 1s)->exists);
 }
 
 TEST_CASE("however many objects fail, the memory of their events is bounded [R-EVENT-2]",
@@ -121,21 +120,21 @@ TEST_CASE("however many objects fail, the memory of their events is bounded [R-E
   LogicalVolume volume = object();
   for (std::size_t i = 0; i <= EventAggregator::kMaxSeries; ++i) {
     volume.uid = std::to_string(i);
-    REQUIRE(aggregator.note(volume, {.reason = "CreateFailed"},
-                            kFirstEvent + std::chrono::milliseconds{i}));
+    REQUIRE(aggregator.add(volume, {.reason = "CreateFailed"},
+                           kFirstEvent + std::chrono::milliseconds{i}));
   }
   // The oldest had to go, the newest is known.
-  CHECK_FALSE(aggregator.note(volume, {.reason = "CreateFailed"}, kFirstEvent + 2s));
+  CHECK_FALSE(aggregator.add(volume, {.reason = "CreateFailed"}, kFirstEvent + 2s));
   volume.uid = "0";
-  CHECK_FALSE(aggregator.note(volume, {.reason = "CreateFailed"}, kFirstEvent + 2s)->exists);
+  CHECK_FALSE(aggregator.add(volume, {.reason = "CreateFailed"}, kFirstEvent + 2s)->exists);
 }
 
 TEST_CASE("an event is the API's object about the LogicalVolume [R-EVENT-3]",
           "[reconciler][kube]") {
   EventAggregator aggregator;
   const Event event{.is_warning = true, .reason = "CreateFailed", .message = "no space"};
-  const auto series = aggregator.note(object(), event, kFirstEvent);
-  const auto written = nlohmann::json::parse(new_event(object(), event, *series, "n1"));
+  const auto series = aggregator.add(object(), event, kFirstEvent);
+  const auto written = nlohmann::json::parse(event_json(object(), event, *series, "n1"));
   CHECK(written["metadata"]["namespace"] == "default");
   CHECK(written["metadata"]["name"].get<std::string>().starts_with("data."));
   CHECK(written["involvedObject"] ==
@@ -156,10 +155,10 @@ TEST_CASE("long names and messages are cut to the API's limits [R-EVENT-3]", "[r
   LogicalVolume volume = object();
   volume.key.name = std::string(235, 'a') + "-" + std::string(17, 'b');
   const Event event{.reason = "CreateFailed", .message = std::string(1022, 'x') + "ééé"};
-  const auto series = aggregator.note(volume, event, kFirstEvent);
+  const auto series = aggregator.add(volume, event, kFirstEvent);
   CHECK(series->name.size() <= 253);
   CHECK(series->name.starts_with(std::string(235, 'a') + "."));
-  const auto written = nlohmann::json::parse(new_event(volume, event, *series, "n1"));
+  const auto written = nlohmann::json::parse(event_json(volume, event, *series, "n1"));
   const auto message = written["message"].get<std::string>();
   CHECK(message.size() <= 1024);
   CHECK(message.ends_with("x..."));

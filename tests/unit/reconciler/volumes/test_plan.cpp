@@ -3,8 +3,8 @@
 #include <string_view>
 #include <variant>
 
-#include "lvmd/base/reason.hpp"
-#include "reconciler/model/reason.hpp"
+#include "lib/api/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/plan.hpp"
 #include "tests/catch_runner/catch.hpp"
@@ -14,7 +14,7 @@ using namespace lvmd::reconciler;
 
 namespace {
 
-constexpr Bytes kGi{1073741824};
+constexpr Quantity kGi{1073741824};
 
 // An object as a kube store offers it before anything was done for it.
 LogicalVolume new_object() {
@@ -61,7 +61,7 @@ Condition condition_of(const VolumeStatus& status, std::string_view type) {
 
 }  // namespace
 
-TEST_CASE("an object with pendingdeletion is not changed and not removed [R-PLAN-1, R-OBJ-5]",
+TEST_CASE("an object with pendingdeletion is not changed and not removed [R-OBJ-5]",
           "[reconciler][plan]") {
   LogicalVolume volume = GENERATE(new_object(), removed_object());
   volume.annotations["topolvm.io/pendingdeletion"] = "";
@@ -83,9 +83,8 @@ TEST_CASE("an object without a finalizer needs no step [R-PLAN-2]", "[reconciler
   CHECK(plan_volume(volume, {}) == VolumeStep{Nothing{}});
 }
 
-TEST_CASE(
-    "a removal is recorded, the volume removed, then the finalizer [R-PLAN-3, R-PLAN-4, R-REC-3]",
-    "[reconciler][plan]") {
+TEST_CASE("a removal is recorded, the volume removed, then the finalizer [R-REC-3]",
+          "[reconciler][plan]") {
   LogicalVolume volume = removed_object();
   volume.removal_begun = false;
   CHECK(plan_volume(volume, {}) == VolumeStep{BeginRemoval{}});
@@ -101,7 +100,7 @@ TEST_CASE("a volume created just before a crash is removed too [R-DELETE-1]",
   CHECK(plan_volume(volume, {}) == VolumeStep{Remove{}});
 }
 
-TEST_CASE("an abandoned object is released, only during its removal and only with true [R-PLAN-12]",
+TEST_CASE("an abandoned object is released, only during its removal and only with true",
           "[reconciler][plan]") {
   LogicalVolume volume = removed_object();
   volume.annotations["lvmd.io/abandon"] = "true";
@@ -131,8 +130,7 @@ TEST_CASE("an object with another object's volumeID is not changed", "[reconcile
   CHECK(plan_volume(volume, {}) == VolumeStep{Nothing{}});
 }
 
-TEST_CASE("a wrong size is refused before anything is changed [R-PLAN-5, R-QTY-3]",
-          "[reconciler][plan]") {
+TEST_CASE("a wrong size is refused before anything is changed [R-QTY-3]", "[reconciler][plan]") {
   LogicalVolume volume = GENERATE(new_object(), marked_object(), finished_object());
   volume.spec.size = "-1Gi";
   const VolumeStatus before = volume.status;
@@ -162,7 +160,7 @@ TEST_CASE("an object with a source and a volume is grown like any other [R-SRC-3
 
 TEST_CASE(
     "a volume is looked for and the finalizer added before the volume is created [R-PLAN-7, "
-    "R-PLAN-8, R-CREATE-1, R-CREATE-2]",
+    "R-CREATE-1, R-CREATE-2]",
     "[reconciler][plan]") {
   CHECK(plan_volume(new_object(), {}) == VolumeStep{LookUp{}});
   CHECK(plan_volume(new_object(), {.looked_up = true}) == VolumeStep{AddFinalizer{}});
@@ -200,9 +198,9 @@ TEST_CASE("an existing volume, found or created, is written to the status at onc
   volume.status.code = 13;
   volume.status.message = "from before";
   const VolumeStatus status =
-      status_of(plan_volume(volume, {.looked_up = true, .size = Bytes{kGi.value + 4194304}}));
+      status_of(plan_volume(volume, {.looked_up = true, .size = Quantity{kGi.value + 4194304}}));
   VolumeStatus expected = finished_object().status;
-  expected.current_size = Bytes{kGi.value + 4194304};
+  expected.current_size = Quantity{kGi.value + 4194304};
   CHECK(status == expected);
 }
 
@@ -214,14 +212,14 @@ TEST_CASE("an object with a failure is retried, whoever wrote the code [R-CREATE
   CHECK(plan_volume(volume, {}) == VolumeStep{LookUp{}});
 }
 
-TEST_CASE("a volume smaller than requested, or of unknown size, is grown [R-PLAN-9, R-GROW-1]",
+TEST_CASE("a volume smaller than requested, or of unknown size, is grown [R-GROW-1]",
           "[reconciler][plan]") {
   LogicalVolume volume = finished_object();
   volume.spec.size = "2Gi";
-  volume.status.current_size = GENERATE(std::optional<Bytes>{}, std::optional<Bytes>{kGi});
+  volume.status.current_size = GENERATE(std::optional<Quantity>{}, std::optional<Quantity>{kGi});
   CHECK(plan_volume(volume, {}) == VolumeStep{Resize{{2 * kGi.value}}});
-  const VolumeStatus status = status_of(plan_volume(volume, {.size = Bytes{2 * kGi.value}}));
-  CHECK(status.current_size == Bytes{2 * kGi.value});
+  const VolumeStatus status = status_of(plan_volume(volume, {.size = Quantity{2 * kGi.value}}));
+  CHECK(status.current_size == Quantity{2 * kGi.value});
 }
 
 TEST_CASE("a found volume that is smaller than requested is adopted, then grown",
@@ -255,8 +253,7 @@ TEST_CASE("an error does not outlive its cause [R-PLAN-10, R-FAIL-6]", "[reconci
   CHECK(status_of(plan_volume(volume, {})) == finished_object().status);
 }
 
-TEST_CASE("an object that is as requested needs no step [R-PLAN-11, R-RUN-3]",
-          "[reconciler][plan]") {
+TEST_CASE("an object that is as requested needs no step [R-RUN-3]", "[reconciler][plan]") {
   CHECK(plan_volume(finished_object(), {}) == VolumeStep{Nothing{}});
   CHECK(plan_volume(finished_object(), {.size = kGi}) == VolumeStep{Nothing{}});
 }
@@ -331,26 +328,25 @@ TEST_CASE("conditions of other writers are not changed [R-OBJ-25]", "[reconciler
   CHECK(plan_volume(volume, {}) == VolumeStep{Nothing{}});
 }
 
-TEST_CASE("an old failure is not shown for a new request [R-FAIL-11, R-PLAN-13]",
-          "[reconciler][plan]") {
+TEST_CASE("an old failure is not shown for a new request [R-FAIL-11]", "[reconciler][plan]") {
   LogicalVolume volume = marked_object();
   volume.generation = 1;
   volume.status = failed_status(volume, make_error(Code::kResourceExhausted, "no space"));
   CHECK(plan_volume(volume, {}) == VolumeStep{LookUp{}});
-  bool renewed = false;
+  bool request_changed = false;
   SECTION("the spec has changed") { volume.generation = 2; }
-  SECTION("another request has changed, or the store doesn't count") { renewed = true; }
-  const VolumeStatus status = status_of(plan_volume(volume, {.renewed = renewed}));
+  SECTION("another request has changed, or the store doesn't count") { request_changed = true; }
+  const VolumeStatus status = status_of(plan_volume(volume, {.request_changed = request_changed}));
   CHECK(status.code == 0);
   CHECK(status.message.empty());
   CHECK(status.observed_generation == volume.generation);
   CHECK(condition_of(status, "Ready").status == "Unknown");
   CHECK(condition_of(status, "Ready").reason == "Pending");
   volume.status = status;
-  CHECK(plan_volume(volume, {.renewed = renewed}) == VolumeStep{LookUp{}});
+  CHECK(plan_volume(volume, {.request_changed = request_changed}) == VolumeStep{LookUp{}});
 }
 
-TEST_CASE("a new spec that is wrong replaces the old failure in one write [R-FAIL-11, R-PLAN-5]",
+TEST_CASE("a new spec that is wrong replaces the old failure in one write [R-FAIL-11]",
           "[reconciler][plan]") {
   LogicalVolume volume = marked_object();
   volume.generation = 1;
@@ -373,10 +369,10 @@ TEST_CASE("a change of the spec that requests nothing is observed [R-OBJ-24]",
 
 TEST_CASE("an unavailable lvmd is in no object's status [R-FAIL-9]", "[reconciler][plan]") {
   const Error away = make_error(Code::kUnavailable, "connection refused")
-                         .because(reconciler::own_reason::kLvmdUnreachable);
-  CHECK(is_lvmd_away(away));
-  CHECK(is_lvmd_away(make_error(Code::kUnavailable, "bye").because(lvmd::reason::kStopping)));
-  CHECK_FALSE(is_lvmd_away(make_error(Code::kUnavailable, "VG vg0 is missing")));
+                         .because(api::reconciler_reason::kLvmdUnreachable);
+  CHECK(is_unavailable(away));
+  CHECK(is_unavailable(make_error(Code::kUnavailable, "bye").because(lvmd::reason::kStopping)));
+  CHECK_FALSE(is_unavailable(make_error(Code::kUnavailable, "VG vg0 is missing")));
 }
 
 TEST_CASE(

@@ -10,7 +10,7 @@ using namespace lvmd::reconciler;
 
 namespace {
 
-constexpr Bytes kRequested{1073741824};
+constexpr Quantity kRequested{1073741824};
 
 LogicalVolume clone_of(const std::string& source) {
   LogicalVolume volume;
@@ -30,8 +30,8 @@ Source ready_source() {
 
 Error unmet(const LogicalVolume& volume, const Source& source) {
   const VolumeStep step = plan_volume(volume, {.looked_up = true, .source = source});
-  REQUIRE(std::holds_alternative<Unmet>(step));
-  return std::get<Unmet>(step).error;
+  REQUIRE(std::holds_alternative<UnmetPrecondition>(step));
+  return std::get<UnmetPrecondition>(step).error;
 }
 
 }  // namespace
@@ -58,8 +58,7 @@ TEST_CASE(
   CHECK(std::get<WriteStatus>(step).status.volume_id == "uid-2");
 }
 
-TEST_CASE("an access type other than ro and rw is refused [R-SRC-2, R-PLAN-6]",
-          "[reconciler][plan]") {
+TEST_CASE("an access type other than ro and rw is refused [R-SRC-2]", "[reconciler][plan]") {
   LogicalVolume volume = clone_of("origin");
   volume.spec.access_type = GENERATE(as<std::string>{}, "", "RW", "rwx");
   const VolumeStep step = plan_volume(volume, {});
@@ -102,7 +101,7 @@ TEST_CASE("an unusable source is an error and never leads to an empty volume [R-
     CHECK(unmet(volume, source).message.contains("n2"));
   }
   SECTION("it is larger") {
-    source.size = Bytes{kRequested.value + 4096};
+    source.size = Quantity{kRequested.value + 4096};
     CHECK(unmet(volume, source).code == Code::kOutOfRange);
     CHECK(unmet(volume, source).message.contains("spec.size \"1Gi\""));
   }

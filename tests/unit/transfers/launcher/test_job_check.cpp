@@ -1,6 +1,6 @@
 #include <filesystem>
 
-#include "lvmd/transfers/launcher/job_check.hpp"
+#include "lvmd/transfers/launcher/movers.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/launcher/sample_job.hpp"
@@ -78,7 +78,7 @@ TEST_CASE("the supervisor checks every field of a job [P-XFER-1, P-XFER-18]", "[
 
 TEST_CASE("a device with another device-mapper name is refused [P-XFER-4]", "[supervisor]") {
   check_refused(Host{"vg--0-other"}.check(sample_backup()), Code::kFailedPrecondition,
-                "device 253:7 is not volume vg-0/snap but vg--0-other");
+                "device 253:7 is no longer volume vg-0/snap (it is now vg--0-other)");
   internal::MoverJob job = sample_backup();
   job.mutable_device()->set_minor(8);
   check_refused(Host{}.check(job), Code::kFailedPrecondition, "not a device-mapper device");

@@ -11,9 +11,8 @@
 #include <optional>
 #include <sstream>
 
-#include "lvmd/transfers/launcher/mover_processes.hpp"
+#include "lvmd/transfers/launcher/mover_launcher.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
-#include "lvmd/transfers/record/record_lock.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/launcher/reaping.hpp"
@@ -106,7 +105,7 @@ TEST_CASE("only the process that holds the transfer's lock gets SIGTERM [P-XFER-
   const bool locks = GENERATE(true, false);
   pid_t pid = -1;
   {
-    const auto lock = transfers::RecordLock::take(records, kStarted);
+    const auto lock = transfers::RecordLock::try_lock(records, kStarted);
     REQUIRE(lock);
     pid = ::fork();
     REQUIRE(pid >= 0);

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "lvmd/transfers/launcher/mover_unit.hpp"
+#include "lvmd/transfers/launcher/mover_launcher.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/launcher/sample_job.hpp"
 

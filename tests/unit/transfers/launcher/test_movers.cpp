@@ -10,7 +10,6 @@
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/transfers/launcher/movers.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
-#include "lvmd/transfers/record/record_lock.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/launcher/sample_job.hpp"
@@ -160,7 +159,7 @@ TEST_CASE("a mover's job says whether restic can exclude attributes [P-XFER-4]",
                                            {{.major = 1, .minor = 0, .patch = 0}, true}}));
   MoversOnHost host;
   Movers movers = host.movers();
-  movers.use_restic(version);
+  movers.set_restic_version(version);
   movers.handle(start_of(sample_backup()));
   REQUIRE(host.starts.size() == 1);
   internal::MoverJob job;
@@ -214,7 +213,7 @@ TEST_CASE("a transfer that runs or has succeeded is not started again [P-XFER-1]
     REQUIRE(transfers::write_record(
         host.records(), record_in(v1::PHASE_SUCCEEDED, std::chrono::system_clock::now())));
   }
-  const auto lock = transfers::RecordLock::take(host.records(), kMoverKey);
+  const auto lock = transfers::RecordLock::try_lock(host.records(), kMoverKey);
   REQUIRE(lock);
   const std::size_t before = host.starts.size();
   movers.handle(start_of(sample_backup()));
@@ -301,7 +300,7 @@ TEST_CASE("a mover that is starting or running is not disturbed [P-XFER-3]", "[s
     CHECK(host.transfer(kMoverKey).phase() == v1::PHASE_PENDING);
   }
   SECTION("it holds its lock") {
-    const auto lock = transfers::RecordLock::take(host.records(), kMoverKey);
+    const auto lock = transfers::RecordLock::try_lock(host.records(), kMoverKey);
     REQUIRE(lock);
     REQUIRE(transfers::write_record(host.records(), record_in(v1::PHASE_RUNNING, now - 1h)));
     const Movers movers = host.movers();

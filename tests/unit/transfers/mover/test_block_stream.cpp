@@ -43,8 +43,8 @@ std::string sample() {
 
 std::string stream_of(const std::string& content, BlockStreamWriter& writer) {
   std::string stream = writer.header();
-  for (std::size_t at = 0; at < content.size(); at += kMaxRun)
-    stream += writer.runs(std::string_view{content}.substr(at, kMaxRun));
+  for (std::size_t at = 0; at < content.size(); at += kMaxRunBytes)
+    stream += writer.runs(std::string_view{content}.substr(at, kMaxRunBytes));
   return stream + writer.trailer();
 }
 

@@ -1,6 +1,6 @@
 #include <linux/capability.h>
 
-#include "lvmd/transfers/mover/capabilities.hpp"
+#include "lvmd/transfers/mover/program.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;

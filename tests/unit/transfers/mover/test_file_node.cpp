@@ -87,6 +87,6 @@ TEST_CASE("a difference is described in readable form", "[mover]") {
 }
 
 TEST_CASE("has_replaced_bytes detects a name that was not UTF-8", "[mover]") {
-  CHECK(has_replaced_bytes("/volume/\xEF\xBF\xBD"));
-  CHECK_FALSE(has_replaced_bytes("/volume/\xC3\xBC"));
+  CHECK(had_invalid_utf8("/volume/\xEF\xBF\xBD"));
+  CHECK_FALSE(had_invalid_utf8("/volume/\xC3\xBC"));
 }

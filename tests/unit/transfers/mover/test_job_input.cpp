@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "lvmd/base/unique_fd.hpp"
-#include "lvmd/transfers/mover/job_input.hpp"
+#include "lib/base/unique_fd.hpp"
+#include "lvmd/transfers/mover/mover.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 

@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "lvmd/transfers/mover/program.hpp"
-#include "lvmd/transfers/mover/supervision.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"

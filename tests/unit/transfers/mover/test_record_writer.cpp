@@ -71,10 +71,10 @@ TEST_CASE("only changed counters count as progress [P-XFER-14]", "[mover]") {
   auto record = RecordWriter::begin(world.job);
   REQUIRE(record);
   record->step("copying");
-  const auto before = record->last_movement();
+  const auto before = record->last_progress();
   record->tick();
-  CHECK(record->last_movement() == before);
+  CHECK(record->last_progress() == before);
   record->transfer().mutable_progress()->set_done_bytes(5);
   record->tick();
-  CHECK(record->last_movement() > before);
+  CHECK(record->last_progress() > before);
 }

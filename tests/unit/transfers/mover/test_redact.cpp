@@ -1,6 +1,6 @@
 #include <string>
 
-#include "lvmd/transfers/mover/redact.hpp"
+#include "lvmd/transfers/mover/credentials.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;

@@ -100,7 +100,7 @@ TEST_CASE(
     "store [P-XFER-14]",
     "[mover]") {
   const auto hopeless = [](const std::string& line, std::chrono::seconds tried) {
-    return is_hopeless(explained({code::kCheck, 1, line, ""}), line, tried);
+    return should_stop_retrying(explained({code::kCheck, 1, line, ""}), line, tried);
   };
   using std::chrono::seconds;
   const std::string again = "Stat(<config/>) returned error, retrying after 1s: ";

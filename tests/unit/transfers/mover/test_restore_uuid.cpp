@@ -1,6 +1,6 @@
 #include <string>
 
-#include "lvmd/transfers/mover/restore_uuid.hpp"
+#include "lvmd/transfers/mover/volume.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using lvmd::transfers::mover::uuid_of_restore;

@@ -1,12 +1,12 @@
 #include <cstdint>
 #include <string>
 
-#include "lvmd/transfers/mover/temporary_files.hpp"
+#include "lvmd/transfers/mover/restic_command.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
 
 using namespace lvmd;
-using transfers::mover::temporary_memory;
+using transfers::mover::tmpfs_size_bytes;
 
 namespace {
 
@@ -22,11 +22,11 @@ internal::MoverJob job_with_limit(std::uint64_t mebibytes) {
 
 TEST_CASE("restic's temporary files are in memory if a quarter of the limit holds them [P-XFER-19]",
           "[mover]") {
-  CHECK(temporary_memory(job_with_limit(1024)) == 256 * kMiB);
+  CHECK(tmpfs_size_bytes(job_with_limit(1024)) == 256 * kMiB);
   // Nine files of 24 MiB.
-  CHECK(temporary_memory(job_with_limit(864)) == 216 * kMiB);
-  CHECK(temporary_memory(job_with_limit(863)) == 0);
-  CHECK(temporary_memory(job_with_limit(0)) == 0);
+  CHECK(tmpfs_size_bytes(job_with_limit(864)) == 216 * kMiB);
+  CHECK(tmpfs_size_bytes(job_with_limit(863)) == 0);
+  CHECK(tmpfs_size_bytes(job_with_limit(0)) == 0);
 }
 
 TEST_CASE("more connections of restic need more memory for temporary files [P-XFER-19]",
@@ -34,11 +34,11 @@ TEST_CASE("more connections of restic need more memory for temporary files [P-XF
   internal::MoverJob job = job_with_limit(1024);
   std::string& connections = (*job.mutable_repository()->mutable_options())["s3.connections"];
   connections = "6";
-  CHECK(temporary_memory(job) == 256 * kMiB);
+  CHECK(tmpfs_size_bytes(job) == 256 * kMiB);
   connections = "7";
-  CHECK(temporary_memory(job) == 0);
+  CHECK(tmpfs_size_bytes(job) == 0);
   connections = "18446744073709551615";
-  CHECK(temporary_memory(job) == 0);
+  CHECK(tmpfs_size_bytes(job) == 0);
   connections = "many";
-  CHECK(temporary_memory(job) == 0);
+  CHECK(tmpfs_size_bytes(job) == 0);
 }

@@ -26,21 +26,21 @@ TEST_CASE("a device of zeros is blank, one with data at its start is not [P-XFER
   SECTION("blank") {
     const auto contents = contents_of(directory.write("device", content));
     REQUIRE(contents);
-    CHECK_FALSE(contents->not_blank);
+    CHECK_FALSE(contents->not_blank_reason);
     CHECK_FALSE(contents->fs_type);
   }
   SECTION("a byte at the start") {
     content.front() = 'x';
     const auto contents = contents_of(directory.write("device", content));
     REQUIRE(contents);
-    CHECK(contents->not_blank == "its first MiB is not all zeros");
+    CHECK(contents->not_blank_reason == "its first MiB is not all zeros");
   }
   SECTION("a format that cannot be mounted") {
     content.replace(4086, 10, "SWAPSPACE2");
     content.replace(1024, 8, std::string{"\1\0\0\0\377\3\0\0", 8});
     const auto contents = contents_of(directory.write("device", content));
     REQUIRE(contents);
-    CHECK(contents->not_blank == "it contains swap");
+    CHECK(contents->not_blank_reason == "it contains swap");
     CHECK_FALSE(contents->fs_type);
   }
 }

@@ -1,4 +1,4 @@
-#include "lvmd/transfers/mover/volume_mount.hpp"
+#include "lvmd/transfers/mover/volume.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -9,7 +9,7 @@ TEST_CASE(
     "[mover]") {
   Volume volume;
   const auto data = [&volume] {
-    return mounts::mount_arguments(read_only_spec(volume, "xfs")).data;
+    return filesystem::mount_arguments(read_only_spec(volume, "xfs")).data;
   };
   CHECK(read_only_spec(volume, "xfs").read_only);
   CHECK(data() == "norecovery");

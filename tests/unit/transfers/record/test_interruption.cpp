@@ -1,6 +1,5 @@
-#include "lvmd/transfers/record/interruption.hpp"
+#include "lvmd/transfers/record/record.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
-#include "lvmd/transfers/record/record_lock.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 #include "tests/unit/transfers/record/sample_transfer.hpp"
@@ -19,7 +18,7 @@ const TransferKey kInterrupted{.operation = v1::OPERATION_BACKUP, .id = "a"};
 TEST_CASE("a transfer whose mover died is FAILED and can be started again [P-XFER-3]",
           "[transfer]") {
   const auto record =
-      interrupted(sample_record(v1::PHASE_RUNNING, sample_time(1s)), sample_time(5s));
+      as_interrupted(sample_record(v1::PHASE_RUNNING, sample_time(1s)), sample_time(5s));
   CHECK(check_record(record));
   CHECK(record.transfer().phase() == v1::PHASE_FAILED);
   CHECK(record.transfer().error().code() == "SnapshotExecutionFailed");
@@ -30,8 +29,8 @@ TEST_CASE("a transfer whose mover died is FAILED and can be started again [P-XFE
 
 TEST_CASE("the error code of an interrupted transfer depends on its operation", "[transfer]") {
   const auto code = [](v1::Operation operation) {
-    return interrupted(sample_record(v1::PHASE_RUNNING, sample_time(1s), operation),
-                       sample_time(5s))
+    return as_interrupted(sample_record(v1::PHASE_RUNNING, sample_time(1s), operation),
+                          sample_time(5s))
         .transfer()
         .error()
         .code();
@@ -41,9 +40,9 @@ TEST_CASE("the error code of an interrupted transfer depends on its operation", 
   CHECK(code(v1::OPERATION_CHECK) == "CheckExecutionFailed");
 }
 
-TEST_CASE("interrupted() does not change an ended transfer", "[transfer]") {
+TEST_CASE("as_interrupted() does not change an ended transfer", "[transfer]") {
   const auto ended = sample_record(v1::PHASE_SUCCEEDED, sample_time(1s));
-  CHECK(interrupted(ended, sample_time(5s)).SerializeAsString() == ended.SerializeAsString());
+  CHECK(as_interrupted(ended, sample_time(5s)).SerializeAsString() == ended.SerializeAsString());
 }
 
 TEST_CASE("the record of a dead mover is settled once, that of a running one never [P-XFER-3]",
@@ -51,11 +50,11 @@ TEST_CASE("the record of a dead mover is settled once, that of a running one nev
   const ScratchDirectory directory;
   REQUIRE(write_record(directory.file(""), sample_record(v1::PHASE_RUNNING, sample_time(1s))));
   {
-    const auto mover = RecordLock::take(directory.file(""), kInterrupted);
+    const auto mover = RecordLock::try_lock(directory.file(""), kInterrupted);
     REQUIRE(mover);
-    CHECK(settle_interrupted(directory.file(""), kInterrupted, sample_time(5s)) == false);
+    CHECK(record_interruption(directory.file(""), kInterrupted, sample_time(5s)) == false);
   }
-  CHECK(settle_interrupted(directory.file(""), kInterrupted, sample_time(5s)) == true);
+  CHECK(record_interruption(directory.file(""), kInterrupted, sample_time(5s)) == true);
   CHECK(read_record(directory.file(""), kInterrupted)->transfer().phase() == v1::PHASE_FAILED);
-  CHECK(settle_interrupted(directory.file(""), kInterrupted, sample_time(9s)) == false);
+  CHECK(record_interruption(directory.file(""), kInterrupted, sample_time(9s)) == false);
 }

@@ -12,21 +12,20 @@
 #include <system_error>
 
 #include "lvmd/transfers/record/record_files.hpp"
-#include "lvmd/transfers/record/record_lock.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::transfers {
 
-// A folder with records.
-class RecordFolder {
+// A directory with records.
+class RecordDirectory {
  public:
-  RecordFolder() {
+  RecordDirectory() {
     path_ = (std::filesystem::temp_directory_path() / "lvmd-unit-XXXXXX").string();
     REQUIRE(::mkdtemp(path_.data()) != nullptr);
   }
-  RecordFolder(const RecordFolder&) = delete;
-  RecordFolder& operator=(const RecordFolder&) = delete;
-  ~RecordFolder() {
+  RecordDirectory(const RecordDirectory&) = delete;
+  RecordDirectory& operator=(const RecordDirectory&) = delete;
+  ~RecordDirectory() {
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);
   }
@@ -43,8 +42,8 @@ class RecordFolder {
 // A process that holds a transfer's lock until its end.
 class LockHolder {
  public:
-  LockHolder(const RecordFolder& folder, const transfers::TransferKey& key) {
-    const auto lock = transfers::RecordLock::take(folder.path(), key);
+  LockHolder(const RecordDirectory& directory, const transfers::TransferKey& key) {
+    const auto lock = transfers::RecordLock::try_lock(directory.path(), key);
     REQUIRE(lock);
     // The lock belongs to the open file description, which the child shares.
     pid_ = ::fork();

@@ -2,7 +2,7 @@
 #include <vector>
 
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/transfers/service/supervisor_link.hpp"
+#include "lvmd/transfers/service/transfer_control.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -39,13 +39,13 @@ TEST_CASE("a reply is matched to its request by number", "[server]") {
   internal::TransferReply reply;
   reply.set_number(sent[1].transfer().number());
   *reply.mutable_error() = ipc::to_proto(make_error(Code::kAborted, "no"));
-  link.take_reply(reply);
+  link.handle_reply(reply);
   CHECK_FALSE(first);
   REQUIRE(second);
   REQUIRE_FALSE(*second);
   CHECK(second->error().message == "no");
   // A reply without a request.
-  link.take_reply(reply);
+  link.handle_reply(reply);
   CHECK_FALSE(first);
   link.supervisor_lost();
   REQUIRE(first);

@@ -63,11 +63,11 @@ class RecordingSubscriber final : public TransferIndex::Subscriber {
 }  // namespace
 
 TEST_CASE("a new index has the recorded transfers, by operation and id [P-XFER-3]", "[server]") {
-  const RecordFolder folder;
-  folder.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now(), "z"));
-  folder.write(sample_transfer_record(v1::PHASE_CANCELLED, now(), "a"));
-  std::ofstream{folder.path() + "/backup-broken"} << "not a record";
-  TransferIndex index{folder.path()};
+  const RecordDirectory directory;
+  directory.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now(), "z"));
+  directory.write(sample_transfer_record(v1::PHASE_CANCELLED, now(), "a"));
+  std::ofstream{directory.path() + "/backup-broken"} << "not a record";
+  TransferIndex index{directory.path()};
   const auto transfers = index.list();
   REQUIRE(transfers.size() == 2);
   CHECK(transfers[0].id() == "a");
@@ -76,7 +76,7 @@ TEST_CASE("a new index has the recorded transfers, by operation and id [P-XFER-3
   CHECK_FALSE(index.look_up({.operation = v1::OPERATION_RESTORE, .id = "z"}));
 }
 
-TEST_CASE("the index of a missing folder is empty", "[server]") {
+TEST_CASE("the index of a missing directory is empty", "[server]") {
   TransferIndex index{"/nonexistent/transfers"};
   CHECK(index.list().empty());
   CHECK_FALSE(index.look_up(kBackup));
@@ -84,20 +84,20 @@ TEST_CASE("the index of a missing folder is empty", "[server]") {
 
 TEST_CASE("a subscriber gets the current transfer, then each change of it [P-XFER-14]",
           "[server]") {
-  const RecordFolder folder;
-  const LockHolder mover{folder, kBackup};
+  const RecordDirectory directory;
+  const LockHolder mover{directory, kBackup};
   internal::TransferRecord record = sample_transfer_record(v1::PHASE_RUNNING, now());
-  folder.write(record);
-  TransferIndex index{folder.path()};
+  directory.write(record);
+  TransferIndex index{directory.path()};
   RecordingSubscriber subscriber;
   index.add(kBackup, subscriber);
   auto transfer = subscriber.next();
   REQUIRE(transfer);
   CHECK(transfer->phase() == v1::PHASE_RUNNING);
 
-  folder.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now(), "another"));
+  directory.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now(), "another"));
   record.mutable_transfer()->mutable_progress()->set_done_bytes(17);
-  folder.write(record);
+  directory.write(record);
   transfer = subscriber.next();
   REQUIRE(transfer);
   CHECK(transfer->id() == "b");
@@ -105,7 +105,7 @@ TEST_CASE("a subscriber gets the current transfer, then each change of it [P-XFE
 
   record.mutable_transfer()->set_phase(v1::PHASE_SUCCEEDED);
   *record.mutable_transfer()->mutable_completion_time() = transfers::to_timestamp(now());
-  folder.write(record);
+  directory.write(record);
   transfer = subscriber.next();
   REQUIRE(transfer);
   CHECK(transfer->phase() == v1::PHASE_SUCCEEDED);
@@ -115,10 +115,10 @@ TEST_CASE("a subscriber gets the current transfer, then each change of it [P-XFE
 TEST_CASE(
     "a transfer whose mover dies is FAILED, Interrupted; its record does not change [P-XFER-3]",
     "[server]") {
-  const RecordFolder folder;
-  LockHolder mover{folder, kBackup};
-  folder.write(sample_transfer_record(v1::PHASE_RUNNING, now() - 1h));
-  TransferIndex index{folder.path()};
+  const RecordDirectory directory;
+  LockHolder mover{directory, kBackup};
+  directory.write(sample_transfer_record(v1::PHASE_RUNNING, now() - 1h));
+  TransferIndex index{directory.path()};
   RecordingSubscriber subscriber;
   index.add(kBackup, subscriber);
   REQUIRE(subscriber.next());
@@ -136,15 +136,15 @@ TEST_CASE(
   REQUIRE(again);
   CHECK(again->transfer().completion_time().SerializeAsString() ==
         transfer->completion_time().SerializeAsString());
-  CHECK(transfers::read_record(folder.path(), kBackup)->transfer().phase() == v1::PHASE_RUNNING);
+  CHECK(transfers::read_record(directory.path(), kBackup)->transfer().phase() == v1::PHASE_RUNNING);
   index.remove(subscriber);
 }
 
 TEST_CASE("a mover has 30 s to start, then its transfer has failed [P-XFER-3]", "[server]") {
-  const RecordFolder folder;
-  folder.write(sample_transfer_record(v1::PHASE_PENDING, now()));
-  folder.write(sample_transfer_record(v1::PHASE_PENDING, now() - 31s, "late"));
-  TransferIndex index{folder.path()};
+  const RecordDirectory directory;
+  directory.write(sample_transfer_record(v1::PHASE_PENDING, now()));
+  directory.write(sample_transfer_record(v1::PHASE_PENDING, now() - 31s, "late"));
+  TransferIndex index{directory.path()};
   CHECK(index.look_up(kBackup)->transfer().phase() == v1::PHASE_PENDING);
   const auto late = index.look_up({.operation = v1::OPERATION_BACKUP, .id = "late"});
   REQUIRE(late);
@@ -154,12 +154,12 @@ TEST_CASE("a mover has 30 s to start, then its transfer has failed [P-XFER-3]", 
 
 TEST_CASE("removing a record ends its subscribers, and the transfer is unknown [P-XFER-2]",
           "[server]") {
-  const RecordFolder folder;
-  folder.write(sample_transfer_record(v1::PHASE_PENDING, now()));
-  TransferIndex index{folder.path()};
+  const RecordDirectory directory;
+  directory.write(sample_transfer_record(v1::PHASE_PENDING, now()));
+  TransferIndex index{directory.path()};
   RecordingSubscriber subscriber;
   index.add(kBackup, subscriber);
-  REQUIRE(transfers::remove_record(folder.path(), kBackup));
+  REQUIRE(transfers::remove_record(directory.path(), kBackup));
   const auto ending = subscriber.ending();
   REQUIRE(ending);
   CHECK(ending->code == Code::kNotFound);
@@ -168,8 +168,8 @@ TEST_CASE("removing a record ends its subscribers, and the transfer is unknown [
 }
 
 TEST_CASE("a subscriber of an unknown transfer is ended [P-XFER-2]", "[server]") {
-  const RecordFolder folder;
-  TransferIndex index{folder.path()};
+  const RecordDirectory directory;
+  TransferIndex index{directory.path()};
   RecordingSubscriber subscriber;
   index.add(kBackup, subscriber);
   const auto ending = subscriber.ending();
@@ -180,9 +180,9 @@ TEST_CASE("a subscriber of an unknown transfer is ended [P-XFER-2]", "[server]")
 
 TEST_CASE("a subscriber above the limit gets an error that names the limit [P-SOCK-23]",
           "[server]") {
-  const RecordFolder folder;
-  folder.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now()));
-  TransferIndex index{folder.path()};
+  const RecordDirectory directory;
+  directory.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now()));
+  TransferIndex index{directory.path()};
   std::list<RecordingSubscriber> subscribers(server::kMaxSubscribers);
   for (RecordingSubscriber& subscriber : subscribers) index.add(kBackup, subscriber);
   RecordingSubscriber late;
@@ -212,21 +212,21 @@ internal::TransferRecord restored() {
 }  // namespace
 
 TEST_CASE("a restore has succeeded when its remaining work is done [P-XFER-23]", "[server]") {
-  const RecordFolder folder;
-  folder.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now()));
+  const RecordDirectory directory;
+  directory.write(sample_transfer_record(v1::PHASE_SUCCEEDED, now()));
   std::mutex mutex;
   bool done = false;
   int tries = 0;
   // The index calls both on its own threads, where Catch2's macros must not be used.
   std::set<std::string> ids;
-  TransferIndex index{folder.path(),
+  TransferIndex index{directory.path(),
                       {.is_done =
                            [&](const v1::Transfer& restore) {
                              const std::lock_guard lock{mutex};
                              ids.insert(restore.id());
                              return done;
                            },
-                       .carry_out =
+                       .start_work =
                            [&](const v1::Transfer& restore, const std::function<void()>& ended) {
                              {
                                const std::lock_guard lock{mutex};
@@ -237,7 +237,7 @@ TEST_CASE("a restore has succeeded when its remaining work is done [P-XFER-23]",
                            }}};
   // A backup has no remaining work.
   CHECK(index.look_up(kBackup)->transfer().phase() == v1::PHASE_SUCCEEDED);
-  folder.write(restored());
+  directory.write(restored());
   RecordingSubscriber subscriber;
   index.add(kRestore, subscriber);
   auto transfer = subscriber.next();
@@ -261,19 +261,19 @@ TEST_CASE(
     "a restore that is known to be complete stays complete; a new attempt starts incomplete "
     "[P-XFER-23]",
     "[server]") {
-  const RecordFolder folder;
-  folder.write(restored());
+  const RecordDirectory directory;
+  directory.write(restored());
   std::atomic<bool> done = true;
-  TransferIndex index{folder.path(),
+  TransferIndex index{directory.path(),
                       {.is_done = [&](const v1::Transfer&) { return done.load(); },
-                       .carry_out = [](const v1::Transfer&, const auto& ended) { ended(); }}};
+                       .start_work = [](const v1::Transfer&, const auto& ended) { ended(); }}};
   CHECK(index.look_up(kRestore)->transfer().phase() == v1::PHASE_SUCCEEDED);
   done = false;
   CHECK(index.look_up(kRestore)->transfer().phase() == v1::PHASE_SUCCEEDED);
   CHECK(index.list()[0].phase() == v1::PHASE_SUCCEEDED);
   auto second = restored();
   second.mutable_transfer()->set_attempt(2);
-  folder.write(second);
+  directory.write(second);
   CHECK(is_completing(index.look_up(kRestore)->transfer()));
   done = true;
   CHECK(index.list()[0].phase() == v1::PHASE_SUCCEEDED);

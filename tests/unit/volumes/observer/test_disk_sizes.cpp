@@ -5,7 +5,7 @@
 
 #include "lvmd/volumes/observer/disk_sizes.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/metadata/pv_image.hpp"
+#include "tests/unit/lvm/metadata/pv_image.hpp"
 
 using lvmd::volumes::observer::DiskSizes;
 using Change = DiskSizes::Change;
@@ -24,14 +24,14 @@ class Sysfs {
     std::ofstream{disk(number) / "dm/uuid"} << uuid << "\n";
   }
   void remove(const std::string& number) const { fs::remove_all(disk(number)); }
-  [[nodiscard]] fs::path path() const { return folder_.file("sys"); }
+  [[nodiscard]] fs::path path() const { return directory_.file("sys"); }
 
  private:
   [[nodiscard]] fs::path disk(const std::string& number) const {
     return path() / "dev/block" / number;
   }
 
-  lvmd::metadata::test::ScratchFolder folder_;
+  lvmd::metadata::test::ScratchDirectory directory_;
 };
 
 }  // namespace

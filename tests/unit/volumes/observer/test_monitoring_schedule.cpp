@@ -1,4 +1,4 @@
-#include "lvmd/volumes/observer/monitoring_schedule.hpp"
+#include "lvmd/volumes/observer/observation.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -15,7 +15,7 @@ const Clock::time_point kBegin = Clock::now();
 MonitoringSchedule monitored() {
   MonitoringSchedule schedule;
   schedule.set_pools({"pool"}, kBegin);
-  schedule.set_answer(Names{}, kBegin + 1s);
+  schedule.set_result(Names{}, kBegin + 1s);
   return schedule;
 }
 
@@ -28,7 +28,7 @@ TEST_CASE("a query is due a second after a pool has become active, and not again
   CHECK_FALSE(schedule.due());
   schedule.set_pools({"pool"}, kBegin + 1s);
   CHECK(schedule.due() == kBegin + 2s);
-  CHECK(schedule.set_answer(Names{}, kBegin + 2s));
+  CHECK(schedule.set_result(Names{}, kBegin + 2s));
   CHECK_FALSE(schedule.due());
   schedule.set_pools({"pool"}, kBegin + 3s);
   CHECK_FALSE(schedule.due());
@@ -44,11 +44,11 @@ TEST_CASE(
   schedule.group_changed(kBegin + 10s);
   schedule.group_changed(kBegin + 20s);
   CHECK(schedule.due() == kBegin + 1s + 5min);
-  CHECK(schedule.set_answer(Names{"pool"}, kBegin + 301s));
+  CHECK(schedule.set_result(Names{"pool"}, kBegin + 301s));
   CHECK_FALSE(schedule.due());
   schedule.group_changed(kBegin + 302s);
   CHECK(schedule.due() == kBegin + 311s);
-  CHECK_FALSE(schedule.set_answer(Names{"pool"}, kBegin + 311s));
+  CHECK_FALSE(schedule.set_result(Names{"pool"}, kBegin + 311s));
   schedule.group_changed(kBegin + 400s);
   CHECK(schedule.due() == kBegin + 401s);
 }
@@ -67,7 +67,7 @@ TEST_CASE("without an active pool no query is due [P-HEALTH-9]", "[observer]") {
 TEST_CASE("a query that fails is repeated 10 s later, and the last answer stays [P-HEALTH-9]",
           "[observer]") {
   MonitoringSchedule schedule = monitored();
-  CHECK_FALSE(schedule.set_answer(fail(Code::kInternal, "no answer"), kBegin + 10s));
+  CHECK_FALSE(schedule.set_result(fail(Code::kInternal, "no answer"), kBegin + 10s));
   CHECK(schedule.due() == kBegin + 20s);
   REQUIRE(schedule.unmonitored());
   CHECK(schedule.unmonitored()->empty());
@@ -81,15 +81,15 @@ TEST_CASE("a query that fails each time is repeated after longer and longer wait
   auto now = kBegin + 1s;
   for (const auto interval : {10s, 20s, 40s, 80s, 160s, 300s, 300s}) {
     CAPTURE(interval.count());
-    CHECK_FALSE(schedule.set_answer(error(), now));
+    CHECK_FALSE(schedule.set_result(error(), now));
     schedule.group_changed(now + 2s);
     CHECK(schedule.due() == now + interval);
     now += interval + 4s;
   }
-  CHECK(schedule.set_answer(Names{"pool"}, now));
+  CHECK(schedule.set_result(Names{"pool"}, now));
   CHECK_FALSE(schedule.due());
   schedule.group_changed(now + 1s);
   CHECK(schedule.due() == now + 10s);
-  CHECK_FALSE(schedule.set_answer(error(), now + 10s));
+  CHECK_FALSE(schedule.set_result(error(), now + 10s));
   CHECK(schedule.due() == now + 20s);
 }

@@ -3,8 +3,8 @@
 
 #include "lvmd/volumes/observer/observation.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/unit/metadata/pv_image.hpp"
-#include "tests/unit/metadata/sample_text.hpp"
+#include "tests/unit/lvm/metadata/pv_image.hpp"
+#include "tests/unit/lvm/metadata/sample_text.hpp"
 
 using namespace lvmd;
 using namespace lvmd::volumes::observer;
@@ -22,10 +22,10 @@ model::VgAccess no_devices() {
 // A group with a layout that only LVM's report describes, and an lvm script that prints a report
 // after allow().
 struct ReportedGroup {
-  metadata::test::ScratchFolder folder;
-  metadata::test::PvImage pv0{folder.file("pv0"), metadata::test::kPv0Id};
-  metadata::test::PvImage pv1{folder.file("pv1"), metadata::test::kPv1Id};
-  std::string lvm = folder.file("lvm");
+  metadata::test::ScratchDirectory directory;
+  metadata::test::PvImage pv0{directory.file("pv0"), metadata::test::kPv0Id};
+  metadata::test::PvImage pv1{directory.file("pv1"), metadata::test::kPv1Id};
+  std::string lvm = directory.file("lvm");
 
   ReportedGroup() {
     const std::string text = metadata::test::sample_with("type = \"striped\"", "type = \"vdo\"");
@@ -34,14 +34,14 @@ struct ReportedGroup {
     const std::string vg =
         R"({"vg_uuid":"Ukn0Sw-5p2r-NL0P-jZ2c-Q8W1-aBcD-eFgHiJ", "vg_name":"vg1", )"
         R"("vg_seqno":"42", "vg_extent_size":"4194304","vg_exported":""})";
-    std::ofstream{lvm} << "#!/bin/sh\ntest -e " << folder.file("may")
+    std::ofstream{lvm} << "#!/bin/sh\ntest -e " << directory.file("may")
                        << " || { echo the lock is held >&2; exit 5; }\ncat <<END\n"
                        << R"({"report": [{"vg": [)" << vg
                        << R"(], "pv": [], "lv": [], "seg": [], "pvseg": []}]})" << "\nEND\n";
     std::filesystem::permissions(lvm, std::filesystem::perms::owner_all);
   }
-  void allow() const { std::ofstream{folder.file("may")}; }
-  void forbid() const { std::filesystem::remove(folder.file("may")); }
+  void allow() const { std::ofstream{directory.file("may")}; }
+  void forbid() const { std::filesystem::remove(directory.file("may")); }
   [[nodiscard]] model::VgAccess access() const {
     return {.devices = {pv0.path(), pv1.path()}, .system_id = {}};
   }
@@ -182,9 +182,9 @@ TEST_CASE("LVM is queried again without an event if it did not answer in time [P
 TEST_CASE("a group that LVM refuses because of duplicate PVs exists [P-STATE-1]", "[observer]") {
   Observation observation{"vg0", "/nonexistent/lvm"};
   observation.set_access(fail(Code::kUnavailable, "volume group vg0 does not exist"), kStart);
-  CHECK_FALSE(observation.exists_unread());
+  CHECK_FALSE(observation.exists_but_unreadable());
   observation.set_access(fail(Code::kFailedPrecondition, "/dev/a and /dev/b are one"), kStart);
-  CHECK(observation.exists_unread());
+  CHECK(observation.exists_but_unreadable());
   const auto state = observation.read(kStart + 20ms);
   REQUIRE(state);
   REQUIRE_FALSE(state->group);
@@ -192,8 +192,8 @@ TEST_CASE("a group that LVM refuses because of duplicate PVs exists [P-STATE-1]"
 }
 
 TEST_CASE("for a renamed group, the state contains the new name [P-STATE-9]", "[observer]") {
-  const metadata::test::ScratchFolder folder;
-  metadata::test::PvImage pv0{folder.file("pv0"), metadata::test::kPv0Id};
+  const metadata::test::ScratchDirectory directory;
+  metadata::test::PvImage pv0{directory.file("pv0"), metadata::test::kPv0Id};
   const model::VgAccess access{.devices = {pv0.path()}, .system_id = {}};
   pv0.commit(metadata::test::sample_text());
   Observation observation{"vg1", "/nonexistent/lvm"};
@@ -208,15 +208,15 @@ TEST_CASE("for a renamed group, the state contains the new name [P-STATE-9]", "[
     REQUIRE(state.has_value() == (at == 2s));
     if (!state) continue;
     REQUIRE_FALSE(state->group);
-    CHECK_THAT(state->group.error().message, Catch::Contains("now have the volume group vg9") &&
+    CHECK_THAT(state->group.error().message, Catch::Contains("now belong to volume group vg9") &&
                                                  Catch::Contains("vgrename vg9 vg1"));
   }
   CHECK_FALSE(observation.read(kStart + 4s));
 }
 
 TEST_CASE("without pools LVM is not queried for dmeventd's monitoring [P-HEALTH-9]", "[observer]") {
-  const metadata::test::ScratchFolder folder;
-  metadata::test::PvImage pv0{folder.file("pv0"), metadata::test::kPv0Id};
+  const metadata::test::ScratchDirectory directory;
+  metadata::test::PvImage pv0{directory.file("pv0"), metadata::test::kPv0Id};
   pv0.commit(metadata::test::sample_text());
   Observation observation{"vg1", "/nonexistent/lvm"};
   observation.set_access(model::VgAccess{.devices = {pv0.path()}, .system_id = {}}, kStart);
@@ -247,6 +247,6 @@ TEST_CASE("without a known pool no status is read", "[observer]") {
   observation.check_status(
       query, [](std::string_view, std::string_view) { return std::nullopt; }, kStart);
   CHECK_FALSE(queried);
-  CHECK_FALSE(observation.changes_silently());
+  CHECK_FALSE(observation.needs_polling());
   CHECK_FALSE(observation.due());
 }

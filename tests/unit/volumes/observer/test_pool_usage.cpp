@@ -1,4 +1,4 @@
-#include "lvmd/volumes/observer/pool_usage.hpp"
+#include "lvmd/volumes/observer/observation.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "lvmd/base/clock.hpp"
+#include "lib/base/clock.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 

@@ -142,7 +142,7 @@ TEST_CASE("a Watch message has an item for each usable class, in order [P-WATCH-
   const model::ClassCatalog catalog = sample_catalog();
   const std::uint64_t extent = kExtentSize.value;
 
-  const proto::WatchResponse message = watch_message(catalog, read_model);
+  const proto::WatchResponse message = watch_response(catalog, read_model);
   CHECK(message.free_bytes() == 10 * extent);
   REQUIRE(message.items_size() == 2);
   CHECK(message.items(0).device_class() == "ssd");
@@ -159,7 +159,7 @@ TEST_CASE("a Watch message has an item for each usable class, in order [P-WATCH-
   CHECK(thin.thin_pool().metadata_percent() == 5);
 
   read_model.apply(sample_state("vg1", 1, 3));
-  CHECK(watch_message(catalog, read_model).items(2).device_class() == "disks");
+  CHECK(watch_response(catalog, read_model).items(2).device_class() == "disks");
 }
 
 TEST_CASE("a thin default class sets the message's free_bytes, an unusable one leaves 0 [P-MSG-36]",
@@ -169,9 +169,9 @@ TEST_CASE("a thin default class sets the message's free_bytes, an unusable one l
   catalog.device_classes[1].is_default = true;
   ReadModel read_model{{"vg0", "vg1"}};
   read_model.apply(sample_state("vg0", 1, 10, sample_volumes()));
-  CHECK(watch_message(catalog, read_model).free_bytes() == 9 * kExtentSize.value);
+  CHECK(watch_response(catalog, read_model).free_bytes() == 9 * kExtentSize.value);
   read_model.apply(missing_state("vg0", 2));
-  const proto::WatchResponse without = watch_message(catalog, read_model);
+  const proto::WatchResponse without = watch_response(catalog, read_model);
   CHECK(without.free_bytes() == 0);
   CHECK(without.items_size() == 0);
 }

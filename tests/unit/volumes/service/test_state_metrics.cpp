@@ -75,7 +75,7 @@ TEST_CASE("the problems of a group are counted [P-METRIC-3, P-METRIC-8]", "[serv
   auto state = sample_state("vg1", 1, 40, {raid});
   state.group->physical_volumes[0].missing = true;
   state.group->copies = {
-      .longest_text = {1000}, .free = {20}, .damaged = std::vector<std::string>{"/dev/sdb: torn"}};
+      .max_text_size = {1000}, .free = {20}, .damaged = std::vector<std::string>{"/dev/sdb: torn"}};
   model.apply(std::move(state));
   const std::string text =
       text_of(state_metrics(sample_catalog(), model, {{.volume_group = "vg1"}}, "node-1", {3}));

@@ -3,7 +3,6 @@
 #include <vector>
 
 #include "lvmd/model/ownership.hpp"
-#include "lvmd/volumes/service/volume_by_handle.hpp"
 #include "lvmd/volumes/service/volume_device.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
@@ -32,14 +31,14 @@ struct Node {
     read_model.apply(sample_state("vg0", 1, 10, std::move(in_vg0)));
     read_model.apply(sample_state("vg1", 1, 10, std::move(in_vg1)));
   }
-  [[nodiscard]] Result<HandledVolume> find(const std::string& handle) const {
+  [[nodiscard]] Result<ResolvedVolume> find(const std::string& handle) const {
     return volume_by_handle(sample_catalog(), read_model, handle);
   }
 
   ReadModel read_model{{"vg0", "vg1"}};
 };
 
-std::string group_of(const Result<HandledVolume>& found) {
+std::string group_of(const Result<ResolvedVolume>& found) {
   return found ? found->group->name : found.error().message;
 }
 
@@ -171,8 +170,8 @@ TEST_CASE("only volumes of lvmd and of TopoLVM have handles [P-CSI-11]", "[serve
   CHECK(found.error().reason == "VOLUME_FOREIGN");
   CHECK(found.error().metadata == Metadata{{"field", "volume_id"}, {"value", name}, {"vg", "vg0"}});
   CHECK(found.error().message == "volume_id: vg0/" + name +
-                                     " is not a volume that lvmd or TopoLVM created: its tags and "
-                                     "its name do not say so");
+                                     " is not a volume that lvmd or TopoLVM created: it has "
+                                     "neither lvmd's tags nor a UUID as its name");
   CHECK(group_of(Node{{tagged(name)}}.find(name)) == "vg0");
 }
 
@@ -206,7 +205,7 @@ TEST_CASE("a volume is not whole until its restore is completed [P-CSI-12]", "[s
   CHECK(refused.error().reason == "RESTORE_UNDER_WAY");
   CHECK(refused.error().metadata ==
         Metadata{{"field", "volume_id"}, {"value", "v"}, {"transfer", "tuesday"}});
-  CHECK(refused.error().message.contains("restore tuesday has begun and is not completed"));
+  CHECK(refused.error().message.contains("wait for restore tuesday to complete"));
   // Unstage and Unpublish need the volume all the same.
   CHECK(group_of(Node{{volume}}.find("v")) == "vg0");
 }

@@ -1,4 +1,4 @@
-#include "lvmd/volumes/service/volumes_without_class.hpp"
+#include "lvmd/volumes/service/responses.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 

@@ -1,4 +1,4 @@
-#include "lvmd/volumes/service/watch_changes.hpp"
+#include "lvmd/volumes/service/backend.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"
 

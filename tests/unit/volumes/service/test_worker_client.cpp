@@ -1,7 +1,7 @@
 #include <chrono>
 #include <future>
 
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/volumes/service/worker_client.hpp"
 #include "tests/catch_runner/catch.hpp"
@@ -20,7 +20,7 @@ constexpr auto kReplyLimit = 10s;
 struct ClientRig {
   ReadModel model{{"vg0"}};
   Metrics metrics;
-  std::optional<Step> observer;
+  std::optional<RunningStep> observer;
   WorkerClient client{"vg0",
                       model,
                       metrics,
@@ -37,12 +37,12 @@ struct ClientRig {
     client.attach(std::move(ends->first));
   }
 
-  std::future<ChangeOutcome> create(const std::string& name) {
+  std::future<ChangeResult> create(const std::string& name) {
     internal::WorkerRequest request;
     request.mutable_create()->set_name(name);
-    auto promise = std::make_shared<std::promise<ChangeOutcome>>();
+    auto promise = std::make_shared<std::promise<ChangeResult>>();
     client.submit(request, "CreateLV vg0/" + name,
-                  [promise](const ChangeOutcome& outcome) { promise->set_value(outcome); });
+                  [promise](const ChangeResult& outcome) { promise->set_value(outcome); });
     return promise->get_future();
   }
 
@@ -62,7 +62,7 @@ struct ClientRig {
   }
 };
 
-ChangeOutcome outcome_of(std::future<ChangeOutcome>& future) {
+ChangeResult outcome_of(std::future<ChangeResult>& future) {
   REQUIRE(future.wait_for(kReplyLimit) == std::future_status::ready);
   return future.get();
 }
@@ -97,7 +97,7 @@ TEST_CASE("calls that wait fail when a disk hangs, and the running change goes o
   auto queued = rig.create("two");
   rig.client.fail_calls_if_disk_hangs();
   CHECK(running.wait_for(0s) == std::future_status::timeout);
-  rig.observer = Step{.what = "read /dev/sdb", .since = monotonic_now(), .limit = 0s};
+  rig.observer = RunningStep{.what = "read /dev/sdb", .since = monotonic_now(), .limit = 0s};
   rig.client.fail_calls_if_disk_hangs();
   auto repeated = rig.create("one");
   for (auto* const call : {&running, &queued, &repeated}) {
@@ -138,7 +138,7 @@ TEST_CASE(
     "[server]") {
   ClientRig rig;
   rig.attach();
-  std::vector<std::future<ChangeOutcome>> waiting;
+  std::vector<std::future<ChangeResult>> waiting;
   waiting.reserve(kMaxQueuedChanges + 1);
   for (std::size_t i = 0; i < kMaxQueuedChanges; ++i)
     waiting.push_back(rig.create(std::to_string(i)));
@@ -238,9 +238,10 @@ TEST_CASE("while a disk of the group does not respond, changes are refused at on
           "[server]") {
   ClientRig rig;
   rig.attach();
-  rig.observer = Step{.what = "read /dev/sdb",
-                      .since = {monotonic_now().nanoseconds - std::chrono::nanoseconds{9s}.count()},
-                      .limit = 8s};
+  rig.observer =
+      RunningStep{.what = "read /dev/sdb",
+                  .since = {monotonic_now().nanoseconds - std::chrono::nanoseconds{9s}.count()},
+                  .limit = 8s};
   auto refused = rig.create("a");
   const auto outcome = outcome_of(refused);
   REQUIRE_FALSE(outcome);

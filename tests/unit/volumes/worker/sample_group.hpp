@@ -7,7 +7,7 @@
 
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
-#include "lvmd/volumes/worker/plan.hpp"
+#include "lvmd/volumes/worker/plan/plan.hpp"
 
 namespace lvmd::volumes::worker::test {
 

@@ -1,4 +1,4 @@
-#include "lvmd/volumes/worker/intent.hpp"
+#include "lvmd/volumes/worker/plan/intent.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 
@@ -89,14 +89,14 @@ TEST_CASE("a new volume is identified by its tags, an existing one by its ID [P-
   lv.name = "snap-1";
   lv.id = "id-1";
   lv.tags = model::to_tags(snapshot().ownership);
-  CHECK(snapshot().is_about(lv));
+  CHECK(snapshot().refers_to(lv));
   lv.tags.pop_back();
-  CHECK_FALSE(snapshot().is_about(lv));
+  CHECK_FALSE(snapshot().refers_to(lv));
 
   const Intent resize{.kind = Intent::Kind::kResize, .volume = "snap-1", .lv_id = "id-1"};
-  CHECK(resize.is_about(lv));
+  CHECK(resize.refers_to(lv));
   lv.id = "id-2";
-  CHECK_FALSE(resize.is_about(lv));
+  CHECK_FALSE(resize.refers_to(lv));
 }
 
 TEST_CASE("an intent that is more than 100 changes old is not recent [P-INTENT-1]", "[worker]") {

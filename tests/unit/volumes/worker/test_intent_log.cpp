@@ -2,8 +2,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "lvmd/base/state_directory.hpp"
-#include "lvmd/volumes/worker/intent_log.hpp"
+#include "lib/base/state_directory.hpp"
+#include "lvmd/volumes/worker/execution/intent_log.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using lvmd::volumes::worker::Intent;
@@ -102,8 +102,8 @@ TEST_CASE("a record that cannot be read hides its volume until the record is del
 TEST_CASE("a record in the file of another volume is refused [P-INTENT-1]", "[worker]") {
   const StateDirectory state;
   REQUIRE(state.log().begin(intent(Intent::Kind::kCreate, "a")));
-  const fs::path folder = lvmd::intents_of_new_volumes(state.path, "vg0");
-  fs::rename(folder / "a", folder / "b");
+  const fs::path directory = lvmd::intents_of_new_volumes(state.path, "vg0");
+  fs::rename(directory / "a", directory / "b");
   IntentLog log = state.log();
   REQUIRE(log.open_intents().size() == 1);
   CHECK_FALSE(log.open_intents().at("b"));

@@ -1,4 +1,4 @@
-#include "lvmd/volumes/worker/new_volume.hpp"
+#include "lvmd/volumes/worker/execution/new_volume.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 

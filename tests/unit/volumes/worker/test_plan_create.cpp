@@ -60,7 +60,7 @@ TEST_CASE(
     "P-IDEM-3]",
     "[worker]") {
   auto request = request_for("ssd", 2 * kExtent);
-  request.marks = {"lvmd.v1:owner=kube/1", "lvmd.v1:restore=tuesday"};
+  request.mutable_tags = {"lvmd.v1:owner=kube/1", "lvmd.v1:restore=tuesday"};
   const auto planned = plan(request);
   REQUIRE(planned);
   CHECK(lines(*planned) == Lines{"lvcreate -y -W n -Z n -n new -l 2 --addtag=lvmd.v1:class=ssd "
@@ -71,7 +71,7 @@ TEST_CASE(
   const auto repeated = plan(request, with(sample_group(), existing));
   REQUIRE(repeated);
   CHECK(repeated->commands.empty());
-  request.marks = {"lvmd.v1:owner=two words"};
+  request.mutable_tags = {"lvmd.v1:owner=two words"};
   REQUIRE_FALSE(plan(request));
   CHECK(plan(request).error().code == Code::kInvalidArgument);
 }
@@ -151,9 +151,9 @@ TEST_CASE("a plan for a layout that lvmd does not compute has the smallest comma
           "[worker]") {
   const auto planned = plan(request_for("optioned", 50 * kExtent));
   REQUIRE(planned);
-  REQUIRE(planned->smallest);
-  CHECK_THAT(planned->smallest->line().value(), Catch::Contains("--test -n new -l 1 "));
-  CHECK_FALSE(plan(request_for("ssd", kExtent))->smallest);
+  REQUIRE(planned->min_size_dry_run);
+  CHECK_THAT(planned->min_size_dry_run->line().value(), Catch::Contains("--test -n new -l 1 "));
+  CHECK_FALSE(plan(request_for("ssd", kExtent))->min_size_dry_run);
 }
 
 TEST_CASE(
@@ -312,7 +312,7 @@ TEST_CASE(
     "[P-CREATE-10]",
     "[worker]") {
   auto group = sample_group();
-  group.copies = {.longest_text = {30'000}, .free = {1'000}};
+  group.copies = {.max_text_size = {30'000}, .free = {1'000}};
   const CreateRequest request{
       .name = "new", .device_class = "ssd", .tags = {std::string(900, 't')}, .size = {kExtent}};
   const auto refused = plan_create(group, classes_of_vg0(), request);

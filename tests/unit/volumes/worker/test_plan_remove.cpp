@@ -1,5 +1,5 @@
-#include "lvmd/base/reason.hpp"
-#include "lvmd/volumes/worker/extent_set.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/volumes/worker/erasure/reclaim.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 
@@ -124,7 +124,7 @@ TEST_CASE("a volume is renamed for its erasure if that reaches all data [P-ERASE
   SECTION("a cache") { state.logical_volumes[1].segment_type = "cache"; }
   SECTION("a thick snapshot") { state.logical_volumes[1].role = model::LvRole::kCowSnapshot; }
   SECTION("a missing PV") { state.physical_volumes[0].missing = true; }
-  SECTION("a full metadata area") { state.copies.longest_text = {4096}; }
+  SECTION("a full metadata area") { state.copies.max_text_size = {4096}; }
   CHECK(last_command("plain", "ssd").starts_with("lvremove "));
 }
 

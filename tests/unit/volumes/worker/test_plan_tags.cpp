@@ -1,4 +1,4 @@
-#include "lvmd/base/reason.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
@@ -43,7 +43,7 @@ TEST_CASE("one command sets and clears marks [P-TAG-6]", "[worker]") {
   CHECK(lines(*tags_plan({kBegun}, {kCompleted}, {kBegun})) ==
         Tags{"lvchange --addtag=lvmd.v1:restored=tuesday --deltag=lvmd.v1:restore=tuesday "
              "vg0/plain"});
-  CHECK(tags_plan({}, {kBegun}, {})->one_commit);
+  CHECK(tags_plan({}, {kBegun}, {})->single_commit);
 }
 
 TEST_CASE("marks that already are as requested need no command [P-TAG-6]", "[worker]") {
@@ -67,7 +67,7 @@ TEST_CASE("a key has at most one value [P-TAG-6]", "[worker]") {
   CHECK(refused.error().code == Code::kFailedPrecondition);
   CHECK(refused.error().reason == reason::kMarkDiffers);
   CHECK(refused.error().message ==
-        "volume plain has the mark restore=monday and cannot have restore=tuesday too");
+        "volume plain has the tag restore=monday and cannot have restore=tuesday too");
   CHECK(lines(*tags_plan({"lvmd.v1:restore=monday"}, {kBegun}, {"lvmd.v1:restore=monday"})) ==
         Tags{"lvchange --addtag=lvmd.v1:restore=tuesday --deltag=lvmd.v1:restore=monday "
              "vg0/plain"});

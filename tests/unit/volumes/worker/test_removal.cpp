@@ -1,9 +1,9 @@
-#include "lvmd/volumes/worker/removal.hpp"
+#include "lvmd/volumes/worker/plan/removal.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using lvmd::Code;
-using lvmd::volumes::worker::check_nothing_lost;
+using lvmd::volumes::worker::check_no_volume_lost;
 using lvmd::volumes::worker::lost_volumes;
 using namespace lvmd::volumes::worker::test;
 namespace model = lvmd::model;
@@ -63,7 +63,7 @@ TEST_CASE("the error names the other volumes that disappeared with a removal [P-
 
   const auto before = layered_group();
   const auto status =
-      check_nothing_lost(before, without(before, {"plain", "thin1"}), *before.find("plain"));
+      check_no_volume_lost(before, without(before, {"plain", "thin1"}), *before.find("plain"));
   REQUIRE_FALSE(status);
   CHECK(status.error().code == Code::kInternal);
   CHECK_THAT(status.error().message,

@@ -3,12 +3,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include "lvmd/volumes/worker/boot_mark.hpp"
-#include "lvmd/volumes/worker/repair.hpp"
+#include "lvmd/volumes/worker/recovery/repair.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 
-using lvmd::volumes::worker::BootMark;
+using lvmd::volumes::worker::BootFlag;
 using lvmd::volumes::worker::Finding;
 using lvmd::volumes::worker::inspect;
 using namespace lvmd::volumes::worker::test;
@@ -87,15 +86,15 @@ TEST_CASE("a difference that may be intended is logged, not changed [P-REPAIR-2]
 TEST_CASE("a boot mark is valid for its boot and its group [P-REPAIR-1]", "[worker]") {
   const fs::path file =
       fs::temp_directory_path() / ("lvmd-boot-mark." + std::to_string(::getpid()));
-  const BootMark mark{file, "boot-1"};
+  const BootFlag mark{file, "boot-1"};
   CHECK_FALSE(mark.is_set("group-1"));
   REQUIRE(mark.set("group-1"));
   CHECK(mark.is_set("group-1"));
-  CHECK(BootMark{file, "boot-1"}.is_set("group-1"));
+  CHECK(BootFlag{file, "boot-1"}.is_set("group-1"));
   CHECK_FALSE(mark.is_set("group-2"));
-  CHECK_FALSE(BootMark{file, "boot-2"}.is_set("group-1"));
+  CHECK_FALSE(BootFlag{file, "boot-2"}.is_set("group-1"));
   std::ofstream{file} << "boot-1 group";
   CHECK_FALSE(mark.is_set("group-1"));
   fs::remove(file);
-  CHECK_FALSE(BootMark{file / "no-folder", "boot-1"}.set("group-1"));
+  CHECK_FALSE(BootFlag{file / "no-folder", "boot-1"}.set("group-1"));
 }

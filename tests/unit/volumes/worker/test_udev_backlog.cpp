@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "lvmd/volumes/worker/udev_backlog.hpp"
+#include "lvmd/volumes/worker/execution/udev.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::volumes::worker;
@@ -31,7 +31,7 @@ class UdevBacklogStage {
   UdevBacklog backlog() {
     UdevBacklog backlog{[this] { return std::exchange(received_, {}); }, [this] { return busy; },
                         [this] { return now; }};
-    now += UdevBacklog::kUnseen;
+    now += UdevBacklog::kDeliveryDelay;
     return backlog;
   }
   // The kernel sends an event. Returns its number.
@@ -71,15 +71,15 @@ TEST_CASE("a number is free when udev has handled the removal of its device [P-C
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   const auto change = stage.send("change", 5);
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kFive)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
   const auto removal = stage.send("remove", 5);
   stage.send("add", 5);
-  CHECK(backlog.has_removal_before(volume("new", kFive)));
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kSix)));
+  CHECK(backlog.has_pending_removal(volume("new", kFive)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kSix)));
   stage.handle(5, change);
-  CHECK(backlog.has_removal_before(volume("new", kFive)));
+  CHECK(backlog.has_pending_removal(volume("new", kFive)));
   stage.handle(5, removal);
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kFive)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
 TEST_CASE("a number that was used twice is free after the second removal [P-CREATE-11]") {
@@ -90,11 +90,11 @@ TEST_CASE("a number that was used twice is free after the second removal [P-CREA
   stage.send("add", 5);
   const auto second = stage.send("remove", 5);
   stage.handle(5, first);
-  CHECK(backlog.has_removal_before(volume("new", kFive)));
-  CHECK(backlog.has_removal_before(volume("data", kSix)));
+  CHECK(backlog.has_pending_removal(volume("new", kFive)));
+  CHECK(backlog.has_pending_removal(volume("data", kSix)));
   stage.handle(5, second);
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kFive)));
-  CHECK_FALSE(backlog.has_removal_before(volume("data", kSix)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("data", kSix)));
 }
 
 TEST_CASE("a name is free when udev has handled the removal of its volume [P-CREATE-11]") {
@@ -102,51 +102,51 @@ TEST_CASE("a name is free when udev has handled the removal of its volume [P-CRE
   UdevBacklog backlog = stage.backlog();
   const auto removal = stage.send("remove", 5);
   backlog.add_removed("data", kFive);
-  CHECK(backlog.has_removal_before(volume("data", kSix)));
-  CHECK_FALSE(backlog.has_removal_before(volume("other", kSix)));
+  CHECK(backlog.has_pending_removal(volume("data", kSix)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("other", kSix)));
   stage.handle(5, removal);
-  CHECK_FALSE(backlog.has_removal_before(volume("data", kSix)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("data", kSix)));
   // Another device gets the number.
   stage.send("remove", 5);
   backlog.add_removed("other", kFive);
-  CHECK_FALSE(backlog.has_removal_before(volume("data", kSix)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("data", kSix)));
 }
 
 TEST_CASE("events before the start and lost events are handled when udev is idle [P-CREATE-11]") {
   UdevBacklogStage stage;
   stage.busy = true;
   UdevBacklog backlog = stage.backlog();
-  CHECK(backlog.has_removal_before(volume("new", kFive)));
+  CHECK(backlog.has_pending_removal(volume("new", kFive)));
   stage.busy = false;
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kFive)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
   stage.busy = true;
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kFive)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
   stage.lose();
-  CHECK(backlog.has_removal_before(volume("new", kFive)));
-  stage.now += UdevBacklog::kUnknown;
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kFive)));
+  CHECK(backlog.has_pending_removal(volume("new", kFive)));
+  stage.now += UdevBacklog::kUncertainPeriod;
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
 TEST_CASE("udevd may not have seen the events directly before a loss [P-CREATE-11]") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   stage.lose();
-  CHECK(backlog.has_removal_before(volume("new", kFive)));
-  stage.now += UdevBacklog::kUnseen;
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kFive)));
+  CHECK(backlog.has_pending_removal(volume("new", kFive)));
+  stage.now += UdevBacklog::kDeliveryDelay;
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
-TEST_CASE("the number of events has a limit, for a host without udevd [P-RUN-28]") {
+TEST_CASE("the number of events has a limit, for a host without udevd") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
-  for (std::size_t event = 0; event < UdevBacklog::kMost; ++event) stage.send("change", 5);
-  CHECK(backlog.size() == UdevBacklog::kMost);
+  for (std::size_t event = 0; event < UdevBacklog::kMaxEvents; ++event) stage.send("change", 5);
+  CHECK(backlog.size() == UdevBacklog::kMaxEvents);
   stage.send("change", 5);
   CHECK(backlog.size() == 0);
 }
 
 // The lost messages can be those of udev about events that were received.
-TEST_CASE("events that came with a loss, or before it, do not stay [P-CREATE-11, P-RUN-28]") {
+TEST_CASE("events that came with a loss, or before it, do not stay [P-CREATE-11]") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   stage.send("remove", 5);
@@ -155,14 +155,14 @@ TEST_CASE("events that came with a loss, or before it, do not stay [P-CREATE-11,
   for (unsigned minor = 6; minor < 60; ++minor) stage.send("remove", minor);
   stage.lose();
   CHECK(backlog.size() == 0);
-  stage.now += UdevBacklog::kUnseen;
-  CHECK_FALSE(backlog.has_removal_before(volume("new", kSix)));
-  CHECK_FALSE(backlog.has_removal_before(volume("data", kFive)));
+  stage.now += UdevBacklog::kDeliveryDelay;
+  CHECK_FALSE(backlog.has_pending_removal(volume("new", kSix)));
+  CHECK_FALSE(backlog.has_pending_removal(volume("data", kFive)));
   stage.send("remove", 5);
-  CHECK(backlog.has_removal_before(volume("new", kFive)));
+  CHECK(backlog.has_pending_removal(volume("new", kFive)));
 }
 
-TEST_CASE("an event counts until udev has handled it or a later one of its device [P-RUN-28]") {
+TEST_CASE("an event counts until udev has handled it or a later one of its device") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   CHECK(backlog.size() == 0);
@@ -177,7 +177,7 @@ TEST_CASE("an event counts until udev has handled it or a later one of its devic
   CHECK(backlog.size() == 1);
 }
 
-TEST_CASE("lost events and those before a stop of udevd do not count [P-RUN-28]") {
+TEST_CASE("lost events and those before a stop of udevd do not count") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   const auto before = stage.send("change", 5);

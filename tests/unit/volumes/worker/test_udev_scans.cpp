@@ -3,7 +3,7 @@
 #include <fstream>
 #include <string>
 
-#include "lvmd/volumes/worker/udev_scans.hpp"
+#include "lvmd/volumes/worker/execution/udev.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/supervisor/scratch_directory.hpp"
 

@@ -1,2 +1,0 @@
-# Modules in the order of their dependencies (docs/modules.md).
-subdir('lifecycle')

@@ -1,0 +1,72 @@
+#include "csi_controller/app/metrics.hpp"
+
+#include <prometheus/text_serializer.h>
+
+#include <algorithm>
+#include <vector>
+
+namespace lvmd::controller {
+namespace {
+
+prometheus::MetricFamily gauge(const char* name, const char* help) {
+  return {.name = name, .help = help, .type = prometheus::MetricType::Gauge, .metric = {}};
+}
+
+prometheus::ClientMetric& add(prometheus::MetricFamily& family, std::size_t value) {
+  prometheus::ClientMetric& metric = family.metric.emplace_back();
+  metric.gauge.value = static_cast<double>(value);
+  return metric;
+}
+
+}  // namespace
+
+Metrics::Metrics()
+    : calls_(prometheus::BuildCounter()
+                 .Name("lvmd_csi_controller_calls_total")
+                 .Help("Calls from the CSI sidecars, by method and result.")
+                 .Register(registry_)),
+      seconds_(prometheus::BuildHistogram()
+                   .Name("lvmd_csi_controller_call_seconds")
+                   .Help("Duration of calls, including the time spent waiting for the node.")
+                   .Register(registry_)) {}
+
+void Metrics::call_ended(std::string_view method, Code code, std::chrono::nanoseconds duration) {
+  calls_.Add({{"method", std::string{method}}, {"code", std::string{to_string(code)}}}).Increment();
+  seconds_
+      .Add({{"method", std::string{method}}},
+           prometheus::Histogram::BucketBoundaries{0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5,
+                                                   1, 2.5, 5, 10, 30, 60, 300})
+      .Observe(std::chrono::duration<double>(duration).count());
+}
+
+std::string Metrics::text(const ObjectStore& store) const {
+  auto families = registry_.Collect();
+  const std::vector<api::LogicalVolume> objects = store.cache().all();
+  const auto snapshots = static_cast<std::size_t>(std::ranges::count_if(objects, &is_snapshot));
+  prometheus::MetricFamily kinds =
+      gauge("lvmd_csi_controller_objects", "Number of LogicalVolumes in the driver's API group.");
+  add(kinds, objects.size() - snapshots).label = {{.name = "kind", .value = "volume"}};
+  add(kinds, snapshots).label = {{.name = "kind", .value = "snapshot"}};
+  families.push_back(std::move(kinds));
+  prometheus::MetricFamily ready =
+      gauge("lvmd_csi_controller_ready", "Whether the LogicalVolume and Node caches are in sync.");
+  add(ready, store.is_ready() ? 1 : 0);
+  families.push_back(std::move(ready));
+  return prometheus::TextSerializer{}.Serialize(families);
+}
+
+http::Pages make_pages(const ObjectStore& store, const Metrics& metrics) {
+  http::Pages pages;
+  pages["/healthz"] = [] { return http::Page{.text = "alive\n"}; };
+  pages["/readyz"] = [&store] {
+    if (store.is_ready()) return http::Page{.text = "ready\n"};
+    return http::Page{.is_ok = false,
+                      .text = "the LogicalVolume and Node caches are not in sync\n"};
+  };
+  pages["/metrics"] = [&store, &metrics] {
+    return http::Page{.text = metrics.text(store), .type = http::kMetricsContentType};
+  };
+  return pages;
+}
+
+}  // namespace lvmd::controller

@@ -1,0 +1,38 @@
+// The Prometheus metrics and the HTTP probes of csi-controller. See C-SERVE-2 in docs/csi.md.
+#pragma once
+
+#include <prometheus/counter.h>
+#include <prometheus/family.h>
+#include <prometheus/histogram.h>
+#include <prometheus/registry.h>
+
+#include <chrono>
+#include <string>
+#include <string_view>
+
+#include "csi_controller/service/object_store.hpp"
+#include "lib/base/error.hpp"
+#include "lib/http/endpoint.hpp"
+
+namespace lvmd::controller {
+
+// Thread-safe. No label contains an object name, so the number of series is bounded.
+class Metrics {
+ public:
+  Metrics();
+
+  void call_ended(std::string_view method, Code code, std::chrono::nanoseconds duration);
+
+  // Returns all metrics in the Prometheus text format.
+  [[nodiscard]] std::string text(const ObjectStore& store) const;
+
+ private:
+  prometheus::Registry registry_;
+  prometheus::Family<prometheus::Counter>& calls_;
+  prometheus::Family<prometheus::Histogram>& seconds_;
+};
+
+// Returns the handlers of /healthz, /readyz and /metrics. The arguments must outlive them.
+[[nodiscard]] http::Pages make_pages(const ObjectStore& store, const Metrics& metrics);
+
+}  // namespace lvmd::controller

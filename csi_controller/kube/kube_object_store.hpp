@@ -1,0 +1,18 @@
+// Implements ObjectStore with a Kubernetes API server. See the C-KUBE rules in docs/csi.md, and
+// R-KUBE-3 to R-KUBE-7, R-KUBE-11, R-KUBE-14 and R-KUBE-15 in docs/reconciler.md.
+#pragma once
+
+#include <memory>
+
+#include "csi_controller/service/driver.hpp"
+#include "csi_controller/service/object_store.hpp"
+#include "lib/base/result.hpp"
+#include "lib/kube/kubeconfig.hpp"
+
+namespace lvmd::controller {
+
+// Starts to list and watch in the background, and retries while the API server is unavailable.
+[[nodiscard]] Result<std::unique_ptr<ObjectStore>> open_object_store(
+    const kube::KubeOptions& options, const Driver& driver);
+
+}  // namespace lvmd::controller

@@ -1,0 +1,67 @@
+#include "csi_controller/kube/object_requests.hpp"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "lib/api/text_fields.hpp"
+#include "lib/kube/json_member.hpp"
+#include "lib/kube/object_json.hpp"
+
+namespace lvmd::controller {
+
+using api::LogicalVolume;
+using kube::member;
+using kube::string_member;
+using kube::to_body;
+using nlohmann::json;
+
+std::string new_object_body(const NewObject& object) {
+  json metadata{{"name", object.key.name}};
+  for (const auto& [name, value] : object.annotations) metadata["annotations"][name] = value;
+  json spec{{"size", object.spec.size}};
+  for (const auto& [name, field] : api::kSpecStringFields)
+    if (const std::string& text = object.spec.*field; !text.empty()) spec[name] = text;
+  return to_body({{"apiVersion", fmt::format("{}/{}", to_string(object.key.group), api::kVersion)},
+                  {"kind", api::kKind},
+                  {"metadata", std::move(metadata)},
+                  {"spec", std::move(spec)}});
+}
+
+std::string size_patch(const LogicalVolume& object, api::Quantity size,
+                       const std::string& annotation, const std::string& timestamp) {
+  return to_body(
+      {{"metadata",
+        {{"resourceVersion", object.resource_version}, {"annotations", {{annotation, timestamp}}}}},
+       {"spec", {{"size", api::format_quantity(size)}}}});
+}
+
+std::string removal_body(const LogicalVolume& object, DeleteMode removal) {
+  json preconditions{{"uid", object.uid}};
+  if (removal == DeleteMode::kIfUnchanged)
+    preconditions["resourceVersion"] = object.resource_version;
+  return to_body({{"apiVersion", "v1"},
+                  {"kind", "DeleteOptions"},
+                  {"preconditions", std::move(preconditions)}});
+}
+
+Result<ObjectOrDeleted> parse_removal(api::Group group, std::string_view text) {
+  ASSIGN_OR_RETURN(const auto response, kube::parse_response(text));
+  if (string_member(response, "kind") == "Status") return ObjectOrDeleted{};
+  ASSIGN_OR_RETURN(auto object, kube::object_from_json(group, response));
+  if (object.finalizers.empty()) return ObjectOrDeleted{};
+  return ObjectOrDeleted{std::move(object)};
+}
+
+bool is_already_exists(std::string_view text) {
+  const auto response = kube::parse_response(text);
+  return response && string_member(*response, "reason") == "AlreadyExists";
+}
+
+bool is_missing_object(std::string_view text) {
+  const auto response = kube::parse_response(text);
+  return response && !string_member(member(*response, "details"), "name").empty();
+}
+
+}  // namespace lvmd::controller

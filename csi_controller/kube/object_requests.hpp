@@ -1,0 +1,34 @@
+// Encodes requests to the API server and decodes its responses. See C-KUBE in docs/csi.md.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "csi_controller/service/desired_object.hpp"
+#include "csi_controller/service/object_store.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "lib/base/result.hpp"
+
+namespace lvmd::controller {
+
+// Returns the body of a POST. Omits empty fields, as TopoLVM does.
+[[nodiscard]] std::string new_object_body(const NewObject& object);
+
+// Returns a merge patch with the object's resourceVersion, so that a concurrent change causes 409.
+// The patch sets spec.size to `size`, and the annotation named `annotation` to `timestamp`.
+[[nodiscard]] std::string size_patch(const api::LogicalVolume& object, api::Quantity size,
+                                     const std::string& annotation, const std::string& timestamp);
+
+// Returns the body of a DELETE. The API server responds with 409 if the preconditions fail.
+[[nodiscard]] std::string removal_body(const api::LogicalVolume& object, DeleteMode removal);
+
+// Parses the response to a DELETE. Returns the object if finalizers keep it, and nullopt otherwise.
+[[nodiscard]] Result<ObjectOrDeleted> parse_removal(api::Group group, std::string_view text);
+
+// Returns true if a 409 response means that the name is taken, as opposed to a quota conflict.
+[[nodiscard]] bool is_already_exists(std::string_view text);
+
+// Returns true if a 404 response is about the object, as opposed to a missing CRD or a proxy error.
+[[nodiscard]] bool is_missing_object(std::string_view text);
+
+}  // namespace lvmd::controller

@@ -1,0 +1,143 @@
+#include "csi_controller/service/changes.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "csi_controller/service/waiter.hpp"
+#include "lib/api/condition.hpp"
+#include "lib/base/reason.hpp"
+
+namespace lvmd::controller {
+namespace {
+
+using api::LogicalVolume;
+using api::Quantity;
+
+Failure not_found(std::string_view field, const std::string& handle, std::string_view kind) {
+  return fail(Code::kNotFound, "there is no {} with {} \"{}\"", kind, field, handle)
+      .because(reason::kVolumeNotFound)
+      .about(field, handle);
+}
+
+// Includes microseconds, because a retry within the same second must also change the annotation.
+std::string time_of_request() {
+  const auto now = std::chrono::system_clock::now();
+  const auto second = std::chrono::floor<std::chrono::seconds>(now);
+  std::string text = api::to_timestamp(second);
+  text.pop_back();  // the Z
+  return fmt::format("{}.{:06}Z", text,
+                     std::chrono::duration_cast<std::chrono::microseconds>(now - second).count());
+}
+
+Result<LogicalVolume> request_size(ObjectStore& store, LogicalVolume object, Quantity size,
+                                   const Waiter& waiter) {
+  for (;;) {
+    auto requested = store.set_size(object, size, time_of_request());
+    if (requested || requested.error().code != Code::kAborted) return requested;
+    RETURN_IF_ERROR(waiter.check("its size could not be changed"));
+    ASSIGN_OR_RETURN(auto again, store.read(object.key.name));
+    if (again.uid != object.uid) return not_found("volume_id", object.uid, "volume");
+    object = std::move(again);
+  }
+}
+
+// Decides which candidate owns the handle. Nodes can write the status, so status.volumeID counts
+// only if nothing contradicts it.
+Result<LogicalVolume> holder_of(ObjectStore& store, const std::vector<LogicalVolume>& candidates,
+                                const std::string& handle, std::string_view field) {
+  const auto by_uid = std::ranges::find(candidates, handle, &LogicalVolume::uid);
+  if (by_uid != candidates.end()) {
+    LogicalVolume object = *by_uid;
+    object.status.volume_id = handle;
+    return object;
+  }
+  if (candidates.size() == 1) return candidates.front();
+  std::vector<LogicalVolume> confirmed;
+  for (const LogicalVolume& object : candidates) {
+    ASSIGN_OR_RETURN(const auto recorded, store.recorded_handle(object));
+    if (recorded == handle) confirmed.push_back(object);
+  }
+  if (confirmed.size() == 1) return confirmed.front();
+  return fail(Code::kFailedPrecondition,
+              "LogicalVolumes {} and {} both have status.volumeID \"{}\": correct one of them",
+              candidates[0].key.name, candidates[1].key.name, handle)
+      .about(field, handle);
+}
+
+}  // namespace
+
+Result<LogicalVolume> find_object(ObjectStore& store, const std::string& handle,
+                                  std::string_view field) {
+  if (handle.empty())
+    return fail(Code::kInvalidArgument, "{} is empty", field).about(field, handle);
+  std::vector<LogicalVolume> found = store.cache().with_handle(handle);
+  if (found.empty()) {
+    ASSIGN_OR_RETURN(auto all, store.list());
+    std::erase_if(all, [&](const auto& object) {
+      return object.uid != handle && object.status.volume_id != handle;
+    });
+    found = std::move(all);
+  }
+  if (found.empty()) return not_found(field, handle, "volume or snapshot");
+  return holder_of(store, found, handle, field);
+}
+
+Result<LogicalVolume> find_volume(ObjectStore& store, const std::string& handle,
+                                  std::string_view field) {
+  auto object = find_object(store, handle, field);
+  if (object && is_snapshot(*object)) return not_found(field, handle, "volume");
+  return object;
+}
+
+Result<LogicalVolume> find_snapshot(ObjectStore& store, const std::string& handle,
+                                    std::string_view field) {
+  auto object = find_object(store, handle, field);
+  if (object && !is_snapshot(*object)) return not_found(field, handle, "snapshot");
+  return object;
+}
+
+Result<LogicalVolume> expand_volume(ObjectStore& store, LogicalVolume object, Quantity size,
+                                    const CallLimit& limit) {
+  if (object.status.current_size && *object.status.current_size >= size) return object;
+  Waiter waiter{store, object.key.name, limit};
+  auto before = request_size(store, std::move(object), size, waiter);
+  if (!before) return before;
+  LogicalVolume current = *before;
+  for (;;) {
+    if (auto verdict = expansion_outcome(current, size, *before)) {
+      if (!*verdict) return std::unexpected(std::move(verdict->error()));
+      return current;
+    }
+    ASSIGN_OR_RETURN(auto report, waiter.next(current));
+    if (!report || report->uid != current.uid)
+      return not_found("volume_id", current.status.volume_id, "volume");
+    current = std::move(*report);
+    // The earlier failure was cleared, so even an identical failure now belongs to this request.
+    if (current.status.code == 0) before = current;
+  }
+}
+
+Status remove(ObjectStore& store, const LogicalVolume& object, const CallLimit& limit) {
+  Waiter waiter{store, object.key.name, limit};
+  auto removed = object.removal_wanted ? Result<ObjectOrDeleted>{object}
+                                       : store.remove(object, DeleteMode::kAlways);
+  if (!removed) {
+    const Code code = removed.error().code;
+    // kAborted: another object has the name by now.
+    if (code == Code::kNotFound || code == Code::kAborted) return {};
+    return std::unexpected(std::move(removed.error()));
+  }
+  const ObjectOrDeleted before = std::move(*removed);
+  ObjectOrDeleted current = before;
+  while (current && current->uid == object.uid) {
+    if (auto verdict = removal_outcome(*current, *before); verdict && !*verdict) return *verdict;
+    ASSIGN_OR_RETURN(current, waiter.next(*current));
+  }
+  return {};
+}
+
+}  // namespace lvmd::controller

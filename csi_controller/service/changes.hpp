@@ -1,0 +1,36 @@
+// Looks up, expands and deletes existing volumes and snapshots. See C-OBJ-3 and the C-GROW and
+// C-DELETE rules in docs/csi.md.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "csi_controller/service/object_store.hpp"
+#include "csi_controller/service/waiter.hpp"
+#include "lib/base/result.hpp"
+
+namespace lvmd::controller {
+
+// Returns the object whose CSI volume or snapshot ID is `handle`. Queries the API server on a cache
+// miss, so NotFound is reliable. Returns FailedPrecondition if the ID is ambiguous, and
+// InvalidArgument, naming `field`, if it is empty.
+[[nodiscard]] Result<api::LogicalVolume> find_object(ObjectStore& store, const std::string& handle,
+                                                     std::string_view field);
+
+// Like find_object(), but these return NotFound for an object of the other kind.
+[[nodiscard]] Result<api::LogicalVolume> find_volume(ObjectStore& store, const std::string& handle,
+                                                     std::string_view field = "volume_id");
+[[nodiscard]] Result<api::LogicalVolume> find_snapshot(ObjectStore& store,
+                                                       const std::string& handle,
+                                                       std::string_view field = "snapshot_id");
+
+// Requests `size`, waits until the volume has it, and returns the updated object. Never shrinks.
+[[nodiscard]] Result<api::LogicalVolume> expand_volume(ObjectStore& store,
+                                                       api::LogicalVolume object,
+                                                       api::Quantity size, const CallLimit& limit);
+
+// Deletes the object and waits until it is gone. Succeeds if it was already gone.
+[[nodiscard]] Status remove(ObjectStore& store, const api::LogicalVolume& object,
+                            const CallLimit& limit);
+
+}  // namespace lvmd::controller

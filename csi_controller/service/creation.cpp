@@ -1,0 +1,184 @@
+#include "csi_controller/service/creation.hpp"
+
+#include <fmt/format.h>
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "csi_controller/service/waiter.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+
+namespace lvmd::controller {
+namespace {
+
+using api::LogicalVolume;
+
+// The parts of a creation that differ between volumes and snapshots.
+struct Plan {
+  std::string name{};
+  std::function<Result<NewObject>()> new_object{};
+  std::function<Status(const LogicalVolume&)> check_matches_request{};
+  std::function<bool(const LogicalVolume&)> is_misplaced = [](const LogicalVolume& /*object*/) {
+    return false;
+  };
+  SizeRange range{};
+};
+
+class Creation {
+ public:
+  Creation(ObjectStore& store, const Plan& plan, const CallLimit& limit)
+      : store_(store), plan_(plan), waiter_(store, plan.name, limit) {}
+
+  Result<LogicalVolume> run() {
+    object_ = store_.cache().get(plan_.name);
+    for (;;) {
+      RETURN_IF_ERROR(waiter_.check("it has not been created yet"));
+      ASSIGN_OR_RETURN(auto done, object_ ? continue_existing() : begin());
+      if (done) return std::move(*object_);
+    }
+  }
+
+ private:
+  // Each step returns true once the volume exists as requested. Otherwise it updates `object_`.
+  using IsDone = Result<bool>;
+
+  IsDone begin() {
+    auto wanted = plan_.new_object();
+    if (!wanted) {
+      // The object may exist although the watch has not reported it yet. Its own volume may then be
+      // what uses up the space [C-CREATE-2].
+      RETURN_IF_ERROR(look());
+      if (!object_) return std::unexpected(std::move(wanted.error()));
+      return false;
+    }
+    auto created = store_.create(*wanted);
+    if (!created && created.error().code == Code::kAlreadyExists) return look();
+    RETURN_IF_ERROR(created);
+    own_uid_ = created->uid;
+    object_ = std::move(*created);
+    return false;
+  }
+
+  IsDone continue_existing() {
+    if (object_->removal_wanted) return wait();
+    const bool is_own = object_->uid == own_uid_;
+    RETURN_IF_ERROR(is_own ? Status{} : plan_.check_matches_request(*object_));
+    // The object stays: if it was restored from a backup of the cluster, its volume has data.
+    if (const std::string& reported = object_->status.volume_id;
+        !reported.empty() && reported != object_->uid)
+      return fail(Code::kFailedPrecondition,
+                  "status.volumeID \"{}\" of LogicalVolume {} is not its UID {}: check node {} and "
+                  "the admission policy lvmd-reconciler",
+                  reported, plan_.name, object_->uid, object_->spec.node_name);
+    const RequestOutcome verdict = creation_outcome(*object_);
+    const bool has_failed = verdict && !*verdict;
+    if (has_failed && is_own) return give_up(verdict->error());
+    if (has_failed || plan_.is_misplaced(*object_)) return replace();
+    if (!verdict) return wait();
+    if (is_own && plan_.range.limit != 0 && size_of(*object_).value > plan_.range.limit)
+      return give_up(make_error(Code::kOutOfRange,
+                                "the volume has {} bytes, because its size is rounded up to whole "
+                                "LVM extents: capacity_range.limit_bytes {} is too small",
+                                size_of(*object_).value, plan_.range.limit)
+                         .because(reason::kInvalidSize));
+    return true;
+  }
+
+  IsDone wait() {
+    ASSIGN_OR_RETURN(object_, waiter_.next(*object_));
+    return false;
+  }
+
+  IsDone look() {
+    auto found = store_.read(plan_.name);
+    if (!found && found.error().code != Code::kNotFound)
+      return std::unexpected(std::move(found.error()));
+    object_ = found ? ObjectOrDeleted{std::move(*found)} : std::nullopt;
+    return false;
+  }
+
+  // Deleting is safe: an earlier call created the object, and no client has received its volume ID.
+  IsDone replace() {
+    auto removed = store_.remove(*object_, DeleteMode::kIfUnchanged);
+    if (removed) {
+      object_ = std::move(*removed);
+      return false;
+    }
+    const Code code = removed.error().code;
+    if (code == Code::kAborted || code == Code::kNotFound) return look();
+    return std::unexpected(std::move(removed.error()));
+  }
+
+  // Removes the object of this call, unless it has changed: then it may have a volume after all.
+  IsDone give_up(Error failure) {
+    const auto removed = store_.remove(*object_, DeleteMode::kIfUnchanged);
+    if (!removed && removed.error().code == Code::kAborted) return look();
+    if (!removed && removed.error().code != Code::kNotFound)
+      log::warning(
+          fmt::format("cannot delete the failed LogicalVolume {}; the next call will try again: {}",
+                      plan_.name, describe(removed.error())));
+    return std::unexpected(std::move(failure));
+  }
+
+  ObjectStore& store_;
+  const Plan& plan_;
+  Waiter waiter_;
+  // The last known state, or nullopt if the object does not exist.
+  ObjectOrDeleted object_;
+  // The UID of the object that this call created.
+  std::string own_uid_;
+};
+
+Result<NewObject> plan_volume(const ObjectStore& store, const VolumeRequest& request) {
+  // Only new objects are refused. The deletion of a backup waits for restores that already exist.
+  if (request.source && request.source->removal_wanted)
+    return fail(Code::kNotFound, "the source, LogicalVolume {}, is being deleted",
+                request.source->key.name)
+        .because(reason::kSourceNotFound);
+  ASSIGN_OR_RETURN(const auto size, size_for(request));
+  if (!can_use_any_node(request)) {
+    const std::string& node = request.source->spec.node_name;
+    if (!permits(request.permitted, node))
+      return fail(Code::kResourceExhausted,
+                  "the source is on node {}, which accessibility_requirements does not permit: "
+                  "a clone must be on the node of its source",
+                  node);
+    return desired_volume(request, node, size);
+  }
+  ASSIGN_OR_RETURN(const auto node, choose_node(request.permitted, store.nodes(),
+                                                request.parameters.device_class, size));
+  return desired_volume(request, node, size);
+}
+
+}  // namespace
+
+Result<LogicalVolume> create_volume(ObjectStore& store, const VolumeRequest& request,
+                                    const CallLimit& limit) {
+  const Plan plan{
+      .name = request.key.name,
+      .new_object = [&] { return plan_volume(store, request); },
+      .check_matches_request =
+          [&](const LogicalVolume& object) { return check_matches_request(object, request); },
+      .is_misplaced =
+          [&](const LogicalVolume& object) {
+            return object.status.volume_id.empty() &&
+                   !permits(request.permitted, object.spec.node_name);
+          },
+      .range = request.range};
+  return Creation{store, plan, limit}.run();
+}
+
+Result<LogicalVolume> create_snapshot(ObjectStore& store, const SnapshotRequest& request,
+                                      const CallLimit& limit) {
+  const Plan plan{
+      .name = request.key.name,
+      .new_object = [&]() -> Result<NewObject> { return desired_snapshot(request); },
+      .check_matches_request =
+          [&](const LogicalVolume& object) { return check_matches_request(object, request); }};
+  return Creation{store, plan, limit}.run();
+}
+
+}  // namespace lvmd::controller

@@ -1,0 +1,267 @@
+#include "csi_controller/service/desired_object.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <map>
+#include <span>
+#include <string_view>
+
+#include "csi_controller/service/placement.hpp"
+#include "lib/api/names.hpp"
+#include "lib/base/reason.hpp"
+
+namespace lvmd::controller {
+namespace {
+
+using api::kBlockSize;
+using api::Quantity;
+
+constexpr std::int64_t kMaxSize =
+    std::numeric_limits<std::int64_t>::max() / kBlockSize * kBlockSize;
+
+std::int64_t round_down(std::int64_t size) { return size / kBlockSize * kBlockSize; }
+
+}  // namespace
+
+Result<SizeRange> parse_range(const csi_v1::CapacityRange& range) {
+  if (range.required_bytes() < 0)
+    return fail(Code::kInvalidArgument, "capacity_range.required_bytes {} is negative",
+                range.required_bytes())
+        .about("capacity_range.required_bytes", range.required_bytes());
+  if (range.limit_bytes() < 0)
+    return fail(Code::kInvalidArgument, "capacity_range.limit_bytes {} is negative",
+                range.limit_bytes())
+        .about("capacity_range.limit_bytes", range.limit_bytes());
+  const SizeRange parsed{.required = range.required_bytes(), .limit = range.limit_bytes()};
+  if (parsed.limit != 0 && parsed.required > parsed.limit)
+    return fail(Code::kInvalidArgument,
+                "capacity_range.limit_bytes {} is below capacity_range.required_bytes {}",
+                parsed.limit, parsed.required)
+        .about("capacity_range.limit_bytes", parsed.limit);
+  return parsed;
+}
+
+Result<Quantity> wanted_size(const SizeRange& range, std::optional<Quantity> source,
+                             std::int64_t minimum) {
+  const std::int64_t least = source ? source->value : minimum;
+  if (range.limit != 0 && range.limit < least)
+    return fail(Code::kOutOfRange, "capacity_range.limit_bytes {} is below {} ({} bytes)",
+                range.limit,
+                source ? "the size of the source" : "the minimum size of the file system", least)
+        .because(source ? reason::kSmallerThanSource : reason::kInvalidSize);
+  std::int64_t size = std::max(range.required, least);
+  if (range.required == 0 && !source)
+    size = range.limit == 0 ? kDefaultSize : std::min(kDefaultSize, round_down(range.limit));
+  if (size > kMaxSize)
+    return fail(Code::kOutOfRange, "capacity_range.required_bytes {} is above the maximum, {}",
+                range.required, kMaxSize)
+        .because(reason::kInvalidSize);
+  const std::int64_t rounded = size % kBlockSize == 0 ? size : round_down(size) + kBlockSize;
+  if (rounded == 0 || (range.limit != 0 && rounded > range.limit))
+    return fail(Code::kOutOfRange,
+                "capacity_range.limit_bytes {} is too small: the size must be a multiple of {} "
+                "bytes and at least {}",
+                range.limit, kBlockSize, std::max(rounded, kBlockSize))
+        .because(reason::kInvalidSize);
+  return Quantity{rounded};
+}
+
+namespace {
+
+constexpr std::array<std::string_view, 2> kPrefixes{"topolvm.io/", "topolvm.cybozu.com/"};
+constexpr std::string_view kDeviceClass = "device-class";
+constexpr std::string_view kOptionClass = "lvcreate-option-class";
+constexpr std::string_view kMode = "snapshotMode";
+constexpr std::string_view kOnline = "online";
+constexpr std::array kVolumeKeys{kDeviceClass, kOptionClass};
+// The reconciler reads the two storage keys directly from the VolumeSnapshotClass.
+constexpr std::array<std::string_view, 3> kSnapshotKeys{kMode, "snapshotStorageName",
+                                                        "snapshotStorageNamespace"};
+
+// Returns the key without its prefix, or nullopt if it has neither TopoLVM prefix.
+std::optional<std::string_view> own_part(std::string_view key) {
+  for (const std::string_view prefix : kPrefixes)
+    if (key.starts_with(prefix)) return key.substr(prefix.size());
+  return std::nullopt;
+}
+
+using OwnParameters = std::map<std::string, std::string, std::less<>>;
+
+Result<OwnParameters> read(const ParameterMap& parameters, std::span<const std::string_view> keys) {
+  OwnParameters found;
+  for (const auto& [key, value] : parameters) {
+    const auto own = own_part(key);
+    if (!own) continue;
+    if (std::ranges::count(keys, *own) == 0)
+      return fail(Code::kInvalidArgument, "parameter {} is unknown: correct or remove it", key)
+          .about("parameters", key);
+    const auto [other, is_new] = found.emplace(*own, value);
+    if (!is_new && other->second != value)
+      return fail(Code::kInvalidArgument,
+                  "parameter {} has conflicting values under topolvm.io and topolvm.cybozu.com: "
+                  "remove one of the two",
+                  *own)
+          .about("parameters", *own);
+  }
+  return found;
+}
+
+std::string value_or_empty(OwnParameters& parameters, std::string_view key) {
+  const auto found = parameters.find(key);
+  return found == parameters.end() ? std::string{} : std::move(found->second);
+}
+
+}  // namespace
+
+Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters) {
+  ASSIGN_OR_RETURN(auto found, read(parameters, kVolumeKeys));
+  return VolumeParameters{.device_class = value_or_empty(found, kDeviceClass),
+                          .lvcreate_option_class = value_or_empty(found, kOptionClass)};
+}
+
+Result<bool> wants_online_snapshot(const ParameterMap& parameters) {
+  ASSIGN_OR_RETURN(auto found, read(parameters, kSnapshotKeys));
+  return value_or_empty(found, kMode) == kOnline;
+}
+
+namespace {
+
+using api::Key;
+using api::LogicalVolume;
+using api::VolumeSpec;
+
+Failure differs(const Key& key, std::string_view what) {
+  return fail(Code::kAlreadyExists,
+              "LogicalVolume {} already exists and does not match the request: {}", key.name, what)
+      .because(reason::kVolumeDiffers);
+}
+
+std::string quoted(const std::string& text) { return fmt::format("\"{}\"", text); }
+
+// The default class has a name, too, which the request may or may not use.
+bool may_be_same_class(const std::string& one, const std::string& other) {
+  return one.empty() || other.empty() || one == other;
+}
+
+std::string source_of(const VolumeRequest& request) {
+  return request.source ? request.source->key.name : std::string{};
+}
+
+std::string class_for(const VolumeRequest& request) {
+  const std::string& requested = request.parameters.device_class;
+  if (!requested.empty() || can_use_any_node(request)) return requested;
+  return request.source->spec.device_class;
+}
+
+}  // namespace
+
+Result<std::string> object_name(const std::string& name, std::string_view field) {
+  if (name.empty()) return fail(Code::kInvalidArgument, "{} is empty", field).about(field, name);
+  std::string lower = name;
+  std::ranges::transform(lower, lower.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  });
+  if (!api::is_object_name(lower))
+    return fail(Code::kInvalidArgument,
+                "{} \"{}\" cannot be the name of a LogicalVolume: use at most {} letters, digits, "
+                "\"-\" and \".\", with a letter or digit at both ends of each part",
+                field, name, api::kMaxObjectNameLength)
+        .because(reason::kInvalidName)
+        .about(field, name);
+  return lower;
+}
+
+bool is_snapshot(const LogicalVolume& object) {
+  return !object.spec.source.empty() && object.spec.access_type == kReadOnly;
+}
+
+Quantity size_of(const LogicalVolume& object) {
+  if (object.status.current_size) return *object.status.current_size;
+  return api::parse_quantity(object.spec.size).value_or(Quantity{});
+}
+
+bool can_use_any_node(const VolumeRequest& request) {
+  return !request.source || (is_snapshot(*request.source) && api::is_backed_up(*request.source));
+}
+
+Result<Quantity> size_for(const VolumeRequest& request) {
+  std::optional<Quantity> least;
+  if (request.source) least = size_of(*request.source);
+  return wanted_size(request.range, least, request.minimum_size);
+}
+
+Status check_source(const VolumeRequest& request) {
+  if (can_use_any_node(request)) return {};
+  const std::string& requested = request.parameters.device_class;
+  const std::string& existing = request.source->spec.device_class;
+  if (may_be_same_class(requested, existing)) return {};
+  return fail(Code::kInvalidArgument,
+              "device class {} differs from the source's device class {}: a clone shares the "
+              "blocks of its source, so use a StorageClass with the class of the source",
+              requested, existing)
+      .about("parameters", requested)
+      .with(key::kExisting, existing);
+}
+
+NewObject desired_volume(const VolumeRequest& request, const std::string& node, Quantity size) {
+  const std::string source = source_of(request);
+  return {.key = request.key,
+          .spec = {.name = request.key.name,
+                   .node_name = node,
+                   .size = api::format_quantity(size),
+                   .device_class = class_for(request),
+                   .lvcreate_option_class = request.parameters.lvcreate_option_class,
+                   .source = source,
+                   .access_type = source.empty() ? std::string{} : std::string{kReadWrite}}};
+}
+
+NewObject desired_snapshot(const SnapshotRequest& request) {
+  const LogicalVolume& source = request.source;
+  NewObject object{.key = request.key,
+                   .spec = {.name = request.key.name,
+                            .node_name = source.spec.node_name,
+                            .size = api::format_quantity(size_of(source)),
+                            .device_class = source.spec.device_class,
+                            .source = source.key.name,
+                            .access_type = std::string{kReadOnly}}};
+  object.annotations[kSourceVolumeAnnotation] = source.status.volume_id;
+  if (request.is_online) object.annotations[kSnapshotModeAnnotation] = kOnlineMode;
+  return object;
+}
+
+Status check_matches_request(const LogicalVolume& object, const VolumeRequest& request) {
+  const VolumeSpec& spec = object.spec;
+  if (is_snapshot(object)) return differs(object.key, "it is a snapshot");
+  if (const std::string source = source_of(request); spec.source != source)
+    return differs(object.key,
+                   fmt::format("its source is {}, not {}", quoted(spec.source), quoted(source)));
+  if (!may_be_same_class(spec.device_class, request.parameters.device_class))
+    return differs(object.key, fmt::format("its device class is {}, not {}", spec.device_class,
+                                           request.parameters.device_class));
+  if (spec.lvcreate_option_class != request.parameters.lvcreate_option_class)
+    return differs(object.key, fmt::format("its lvcreate option class is {}, not {}",
+                                           quoted(spec.lvcreate_option_class),
+                                           quoted(request.parameters.lvcreate_option_class)));
+  if (const Quantity size = size_of(object); !request.range.contains(size))
+    return differs(object.key,
+                   fmt::format("its size {} is not in the range from {} to {} (0: no limit)",
+                               size.value, request.range.required, request.range.limit));
+  if (!object.status.volume_id.empty() && !permits(request.permitted, spec.node_name))
+    return differs(object.key, fmt::format("it is on node {}, which accessibility_requirements "
+                                           "does not permit",
+                                           spec.node_name));
+  return {};
+}
+
+Status check_matches_request(const LogicalVolume& object, const SnapshotRequest& request) {
+  if (!is_snapshot(object)) return differs(object.key, "it is a volume");
+  const std::string& source = request.source.key.name;
+  if (object.spec.source != source)
+    return differs(object.key, fmt::format("its source is {}, not {}", object.spec.source, source));
+  return {};
+}
+
+}  // namespace lvmd::controller

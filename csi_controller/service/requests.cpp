@@ -1,0 +1,270 @@
+#include "csi_controller/service/requests.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "csi_controller/service/capabilities.hpp"
+#include "csi_controller/service/changes.hpp"
+#include "csi_controller/service/creation.hpp"
+#include "csi_controller/service/desired_object.hpp"
+#include "csi_controller/service/responses.hpp"
+#include "lib/base/reason.hpp"
+
+namespace lvmd::controller {
+namespace {
+
+using api::LogicalVolume;
+
+Result<LogicalVolume> find_source(const csi_v1::VolumeContentSource& source, ObjectStore& store) {
+  if (!source.has_snapshot() && !source.has_volume())
+    return fail(Code::kInvalidArgument,
+                "volume_content_source has neither snapshot nor volume: set one");
+  return source.has_snapshot()
+             ? find_snapshot(store, source.snapshot().snapshot_id(), "snapshot_id")
+             : find_volume(store, source.volume().volume_id(), "volume_id");
+}
+
+Result<VolumeRequest> check(const csi_v1::CreateVolumeRequest& request, ObjectStore& store,
+                            const Driver& driver) {
+  ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
+  RETURN_IF_ERROR(check_capabilities(request.volume_capabilities(), driver));
+  if (!request.mutable_parameters().empty())
+    return fail(Code::kInvalidArgument,
+                "mutable_parameters are not supported: do not use a VolumeAttributesClass");
+  ASSIGN_OR_RETURN(auto range, parse_range(request.capacity_range()));
+  ASSIGN_OR_RETURN(auto parameters, parse_volume_parameters(request.parameters()));
+  ASSIGN_OR_RETURN(auto permitted,
+                   permitted_nodes(request.accessibility_requirements(), driver.topology_key()));
+  VolumeRequest checked{.key = {.group = driver.group(), .name = std::move(name)},
+                        .range = range,
+                        .parameters = std::move(parameters),
+                        .permitted = std::move(permitted),
+                        .minimum_size = minimum_size(request.volume_capabilities())};
+  if (request.has_volume_content_source()) {
+    ASSIGN_OR_RETURN(checked.source, find_source(request.volume_content_source(), store));
+  }
+  RETURN_IF_ERROR(check_source(checked));
+  return checked;
+}
+
+// Returns only the volumes that already have a volume ID.
+std::vector<LogicalVolume> volumes_of(const ObjectStore& store) {
+  std::vector<LogicalVolume> all = store.cache().all_created();
+  std::erase_if(all, [](const LogicalVolume& object) { return is_snapshot(object); });
+  return all;
+}
+
+template <typename VolumeStatus>
+void fill(VolumeStatus& status, const LogicalVolume& object, bool attach_required) {
+  *status.mutable_volume_condition() = condition_of(object);
+  if (attach_required) status.add_published_node_ids(object.spec.node_name);
+}
+
+}  // namespace
+
+Status handle(const csi_v1::CreateVolumeRequest& request, csi_v1::CreateVolumeResponse& response,
+              ObjectStore& store, const Driver& driver, const CallLimit& limit) {
+  ASSIGN_OR_RETURN(const auto checked, check(request, store, driver));
+  ASSIGN_OR_RETURN(const auto object, create_volume(store, checked, limit));
+  *response.mutable_volume() = to_volume(object, driver);
+  if (request.has_volume_content_source())
+    *response.mutable_volume()->mutable_content_source() = request.volume_content_source();
+  return {};
+}
+
+Status handle(const csi_v1::DeleteVolumeRequest& request, ObjectStore& store,
+              const CallLimit& limit) {
+  const auto object = find_volume(store, request.volume_id());
+  if (object) return remove(store, *object, limit);
+  if (object.error().code == Code::kNotFound) return {};
+  return std::unexpected(object.error());
+}
+
+Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
+              csi_v1::ControllerExpandVolumeResponse& response, ObjectStore& store,
+              const CallLimit& limit) {
+  if (!request.has_capacity_range())
+    return fail(Code::kInvalidArgument, "capacity_range is missing: set the new size");
+  ASSIGN_OR_RETURN(const auto range, parse_range(request.capacity_range()));
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  if (range.limit != 0 && size_of(object).value > range.limit)
+    return fail(Code::kOutOfRange,
+                "the volume has {} bytes, more than capacity_range.limit_bytes {}, and volumes "
+                "never shrink",
+                size_of(object).value, range.limit)
+        .because(reason::kInvalidSize);
+  ASSIGN_OR_RETURN(const auto size, wanted_size(range, std::nullopt));
+  ASSIGN_OR_RETURN(const auto grown, expand_volume(store, object, size, limit));
+  response.set_capacity_bytes(size_of(grown).value);
+  response.set_node_expansion_required(!request.volume_capability().has_block());
+  return {};
+}
+
+Status handle(const csi_v1::ValidateVolumeCapabilitiesRequest& request,
+              csi_v1::ValidateVolumeCapabilitiesResponse& response, ObjectStore& store,
+              const Driver& driver) {
+  if (request.volume_capabilities().empty())
+    return fail(Code::kInvalidArgument, "volume_capabilities is empty: at least one is required");
+  const auto object = find_volume(store, request.volume_id());
+  RETURN_IF_ERROR(object);
+  if (const Status checked = check_capabilities(request.volume_capabilities(), driver); !checked) {
+    response.set_message(checked.error().message);
+    return {};
+  }
+  auto& confirmed = *response.mutable_confirmed();
+  *confirmed.mutable_volume_context() = request.volume_context();
+  *confirmed.mutable_volume_capabilities() = request.volume_capabilities();
+  *confirmed.mutable_parameters() = request.parameters();
+  return {};
+}
+
+Status handle(const csi_v1::GetCapacityRequest& request, csi_v1::GetCapacityResponse& response,
+              const ObjectStore& store, const Driver& driver) {
+  ASSIGN_OR_RETURN(const auto parameters, parse_volume_parameters(request.parameters()));
+  std::optional<std::string> node;
+  if (request.has_accessible_topology()) {
+    const auto& segments = request.accessible_topology().segments();
+    const auto segment = segments.find(driver.topology_key());
+    // No node has the empty name.
+    node = segment == segments.end() ? std::string{} : segment->second;
+  }
+  FreeCapacity free = free_capacity(node, store.nodes(), parameters.device_class);
+  const auto& capabilities = request.volume_capabilities();
+  if (!capabilities.empty() && !check_capabilities(capabilities, driver)) free = {};
+  response.set_available_capacity(free.total);
+  response.mutable_maximum_volume_size()->set_value(free.largest);
+  return {};
+}
+
+Status handle(const csi_v1::ListVolumesRequest& request, csi_v1::ListVolumesResponse& response,
+              const ObjectStore& store, const Driver& driver, bool attach_required) {
+  ASSIGN_OR_RETURN(auto page,
+                   page_of(volumes_of(store), request.max_entries(), request.starting_token()));
+  for (const LogicalVolume& object : page.objects) {
+    auto& entry = *response.add_entries();
+    *entry.mutable_volume() = to_volume(object, driver);
+    fill(*entry.mutable_status(), object, attach_required);
+  }
+  response.set_next_token(std::move(page.next_token));
+  return {};
+}
+
+Status handle(const csi_v1::ControllerGetVolumeRequest& request,
+              csi_v1::ControllerGetVolumeResponse& response, ObjectStore& store,
+              const Driver& driver, bool attach_required) {
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  *response.mutable_volume() = to_volume(object, driver);
+  fill(*response.mutable_status(), object, attach_required);
+  return {};
+}
+
+Status handle(const csi_v1::ControllerListVolumeHealthRequest& request,
+              csi_v1::ControllerListVolumeHealthResponse& response, const ObjectStore& store) {
+  std::vector<LogicalVolume> abnormal = volumes_of(store);
+  std::erase_if(abnormal,
+                [](const LogicalVolume& object) { return !condition_of(object).abnormal(); });
+  ASSIGN_OR_RETURN(auto page,
+                   page_of(std::move(abnormal), request.max_entries(), request.starting_token()));
+  for (const LogicalVolume& object : page.objects) *response.add_entries() = health_of(object);
+  response.set_next_token(std::move(page.next_token));
+  return {};
+}
+
+Status handle(const csi_v1::ControllerGetVolumeHealthRequest& request,
+              csi_v1::ControllerGetVolumeHealthResponse& response, ObjectStore& store) {
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  *response.mutable_volume_health() = health_of(object);
+  return {};
+}
+
+Status handle(const csi_v1::ControllerPublishVolumeRequest& request, ObjectStore& store,
+              const Driver& driver) {
+  if (request.node_id().empty())
+    return fail(Code::kInvalidArgument, "node_id is empty").about("node_id", request.node_id());
+  if (!request.has_volume_capability())
+    return fail(Code::kInvalidArgument, "volume_capability is missing");
+  RETURN_IF_ERROR(check_capability(request.volume_capability(), driver));
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  const std::vector<StorageNode> nodes = store.nodes();
+  if (std::ranges::count(nodes, request.node_id(), &StorageNode::name) == 0)
+    return fail(Code::kNotFound, "there is no node \"{}\" with this driver", request.node_id())
+        .about("node_id", request.node_id());
+  if (object.spec.node_name != request.node_id())
+    return fail(Code::kFailedPrecondition,
+                "volume {} is on node {} and cannot be attached to node {}", request.volume_id(),
+                object.spec.node_name, request.node_id())
+        .about("node_id", request.node_id());
+  return {};
+}
+
+Status handle(const csi_v1::ControllerUnpublishVolumeRequest& request) {
+  if (request.volume_id().empty())
+    return fail(Code::kInvalidArgument, "volume_id is empty")
+        .about("volume_id", request.volume_id());
+  return {};
+}
+
+namespace {
+
+std::string source_of(const LogicalVolume& snapshot, const ObjectStore& store) {
+  const auto source = store.cache().get(snapshot.spec.source);
+  return source_volume(snapshot, source ? &*source : nullptr);
+}
+
+std::vector<LogicalVolume> snapshots_of(const csi_v1::ListSnapshotsRequest& request,
+                                        const ObjectStore& store) {
+  std::vector<LogicalVolume> all = store.cache().all_created();
+  std::erase_if(all, [&](const LogicalVolume& object) {
+    const std::string& handle = object.status.volume_id;
+    if (!is_snapshot(object)) return true;
+    if (!request.snapshot_id().empty() && handle != request.snapshot_id()) return true;
+    return !request.source_volume_id().empty() &&
+           source_of(object, store) != request.source_volume_id();
+  });
+  return all;
+}
+
+}  // namespace
+
+Status handle(const csi_v1::CreateSnapshotRequest& request,
+              csi_v1::CreateSnapshotResponse& response, ObjectStore& store, const Driver& driver,
+              const CallLimit& limit) {
+  ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
+  ASSIGN_OR_RETURN(const auto is_online, wants_online_snapshot(request.parameters()));
+  ASSIGN_OR_RETURN(auto source, find_volume(store, request.source_volume_id(), "source_volume_id"));
+  const SnapshotRequest checked{.key = {.group = driver.group(), .name = std::move(name)},
+                                .source = std::move(source),
+                                .is_online = is_online};
+  ASSIGN_OR_RETURN(const auto snapshot, create_snapshot(store, checked, limit));
+  RETURN_IF_ERROR(check_backup(snapshot));
+  *response.mutable_snapshot() = to_snapshot(snapshot, request.source_volume_id());
+  return {};
+}
+
+Status handle(const csi_v1::DeleteSnapshotRequest& request, ObjectStore& store,
+              const CallLimit& limit) {
+  const auto object = find_snapshot(store, request.snapshot_id());
+  if (object) return remove(store, *object, limit);
+  if (object.error().code == Code::kNotFound) return {};
+  return std::unexpected(object.error());
+}
+
+Status handle(const csi_v1::ListSnapshotsRequest& request, csi_v1::ListSnapshotsResponse& response,
+              const ObjectStore& store) {
+  ASSIGN_OR_RETURN(auto page, page_of(snapshots_of(request, store), request.max_entries(),
+                                      request.starting_token()));
+  for (const LogicalVolume& object : page.objects)
+    *response.add_entries()->mutable_snapshot() = to_snapshot(object, source_of(object, store));
+  response.set_next_token(std::move(page.next_token));
+  return {};
+}
+
+Status handle(const csi_v1::GetSnapshotRequest& request, csi_v1::GetSnapshotResponse& response,
+              ObjectStore& store) {
+  ASSIGN_OR_RETURN(const auto object, find_snapshot(store, request.snapshot_id()));
+  *response.mutable_snapshot() = to_snapshot(object, source_of(object, store));
+  return {};
+}
+
+}  // namespace lvmd::controller

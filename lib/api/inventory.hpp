@@ -1,0 +1,73 @@
+// The capacity and the volumes that lvmd reports, and the volumes that LogicalVolumes refer to.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lib/api/logical_volume.hpp"
+#include "lib/api/quantity.hpp"
+
+namespace lvmd::inline api {
+
+// The bytes that lvmd can still allocate, as available(class) in docs/protocol.md defines them.
+struct Capacity {
+  // The capacity of the default device class, or 0 if there is none.
+  std::uint64_t default_class = 0;
+  // The capacity of each usable device class, by name.
+  std::map<std::string, std::uint64_t> classes{};
+
+  friend bool operator==(const Capacity&, const Capacity&) = default;
+};
+
+struct ListedVolume {
+  // A device class of the volume. Classes that share a volume group have the same volumes.
+  std::string device_class;
+  std::string name;
+  // "/dev/vg0/name": unique, unlike the name.
+  std::string path;
+  Quantity size;
+  // The LVM tag that names the reconciler that manages the volume [R-LEDG-6]. May be empty.
+  std::string owner{};
+
+  friend bool operator==(const ListedVolume&, const ListedVolume&) = default;
+};
+
+// A configured device class whose volumes lvmd currently cannot list.
+struct UnusableClass {
+  std::string name;
+  std::string problem;
+
+  friend bool operator==(const UnusableClass&, const UnusableClass&) = default;
+};
+
+// All volumes on the node, as lvmd lists them.
+struct Inventory {
+  // The classes that were listed. The empty name is the default class.
+  std::set<std::string> classes;
+  // No two entries have the same path.
+  std::vector<ListedVolume> volumes;
+  // The classes that were not listed. Valid only if `is_complete` is true.
+  std::vector<UnusableClass> unusable{};
+  // True if lvmd reported every configured class and the owner of every volume. TopoLVM's lvmd,
+  // which lacks lvmd.v1.OwnerService, reports neither.
+  bool is_complete = false;
+};
+
+// The reference from a LogicalVolume object to its LV.
+struct VolumeReference {
+  Key key;
+  // The object's UID, which is also the name of the LV.
+  std::string uid;
+  // The object's spec.deviceClass and spec.vgName.
+  std::string device_class;
+  std::string vg_name;
+  // True if the LV must exist: it was created, is not being removed, and no backup has replaced it.
+  bool has_volume = false;
+
+  friend bool operator==(const VolumeReference&, const VolumeReference&) = default;
+};
+
+}  // namespace lvmd::inline api

@@ -1,0 +1,183 @@
+// The LogicalVolume object, which requests a volume and reports its status (docs/reconciler.md,
+// R-OBJ-*). Objects come from a store: the kube store reads the Kubernetes API, and the directory
+// store reads YAML files. `api` is an inline namespace so that code can use its types unqualified.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/api/condition.hpp"
+#include "lib/api/csi_status.hpp"
+#include "lib/api/quantity.hpp"
+#include "lib/api/snapshot_class.hpp"
+#include "lib/api/transfer.hpp"
+#include "lib/base/error.hpp"
+
+namespace lvmd::inline api {
+
+// The Kubernetes API groups of LogicalVolume. Both can be in use at once [R-OBJ-1].
+enum class Group : std::uint8_t {
+  kTopolvm,  // topolvm.io
+  kLegacy,   // topolvm.cybozu.com
+};
+
+[[nodiscard]] std::string_view to_string(Group group);
+[[nodiscard]] std::optional<Group> parse_group(std::string_view text);
+
+inline constexpr std::string_view kVersion = "v1";
+inline constexpr std::string_view kKind = "LogicalVolume";
+
+// An object's identity [R-OBJ-2].
+struct Key {
+  Group group = Group::kTopolvm;
+  std::string name{};
+
+  friend auto operator<=>(const Key&, const Key&) = default;
+};
+
+// Returns "<group>/<name>".
+[[nodiscard]] std::string to_string(const Key& key);
+
+using StringMap = std::map<std::string, std::string>;
+
+// spec.backup (directory store only): back up the snapshot to a restic repository [R-ONLINE-12].
+struct BackupSpec {
+  std::string repository{};
+  // `name` is the path of the password file, `namespace_name` that of the optional credentials.
+  LocationName storage{};
+  CopyMode mode = CopyMode::kAuto;
+  bool verify = false;
+
+  friend bool operator==(const BackupSpec&, const BackupSpec&) = default;
+};
+
+// spec.restoreFrom (directory store only): restore the volume from a repository [R-ONLINE-12].
+struct RestoreSpec {
+  std::string repository{};
+  LocationName storage{};  // As in BackupSpec.
+  // Set one of these: a restic snapshot ID, or the name of the object whose backup is restored.
+  std::string snapshot_id{};
+  std::string backup{};
+
+  friend bool operator==(const RestoreSpec&, const RestoreSpec&) = default;
+};
+
+// The size is kept as text, so that an error message can quote an invalid value.
+struct VolumeSpec {
+  std::string name{};
+  std::string node_name{};
+  std::string size{};
+  std::string device_class{};
+  std::string lvcreate_option_class{};
+  std::string source{};
+  std::string access_type{};
+  // Older objects name a volume group instead of a device class [R-OBJ-17].
+  std::string vg_name{};
+  // Only in the directory store.
+  std::optional<BackupSpec> backup{};
+  std::optional<RestoreSpec> restore_from{};
+
+  friend bool operator==(const VolumeSpec&, const VolumeSpec&) = default;
+};
+
+struct VolumeStatus {
+  std::string volume_id{};
+  // A gRPC status code. It is not a Code, because another controller can write any number.
+  std::uint32_t code = 0;
+  std::string message{};
+  std::optional<Quantity> current_size{};
+  // The generation that the status describes, or 0 if the store has no generations.
+  std::int64_t observed_generation = 0;
+  // Includes the conditions of other controllers [R-OBJ-25].
+  Conditions conditions{};
+  // The last backup or restore, if there was one [R-ONLINE-7].
+  std::optional<SnapshotStatus> snapshot{};
+  // Unset if lvmd's CSI driver is disabled or has reported nothing yet [R-CSI-2].
+  std::optional<CsiStatus> csi{};
+
+  friend bool operator==(const VolumeStatus&, const VolumeStatus&) = default;
+};
+
+struct LogicalVolume {
+  Key key;
+  // The UID is also the name of the LV [R-OBJ-3]. Empty until the directory store has assigned it.
+  std::string uid;
+  std::string resource_version;
+  // metadata.generation, or 0 if the store has no generations.
+  std::int64_t generation = 0;
+  // RFC 3339; empty in a store that does not record it.
+  std::string creation_timestamp;
+  std::string deletion_timestamp;
+  std::vector<std::string> finalizers;
+  StringMap labels;
+  StringMap annotations;
+  VolumeSpec spec;
+  VolumeStatus status;
+
+  // The store computes the remaining fields (docs/reconciler.md, section 2).
+  // True if the object has the finalizer, label and annotations that the reconciler adds.
+  bool has_metadata = false;
+  // True if the object has the finalizer or, in the directory store, a state file.
+  bool has_finalizer = false;
+  // True if the store knows, independently of the status, that the volume was created.
+  bool created = false;
+  // True if the deletion of the object was requested.
+  bool removal_wanted = false;
+  // True if that request is persisted, so that the removal finishes even after a restart.
+  bool removal_begun = false;
+  // The ID of the backup that the volume is restored from. Never changes once set [R-ONLINE-2].
+  std::string restore_from;
+  // Set if the object is invalid and cannot be reconciled.
+  std::optional<Error> defect;
+
+  friend bool operator==(const LogicalVolume&, const LogicalVolume&) = default;
+};
+
+// Returns "<group>/logicalvolume" [R-OBJ-4].
+[[nodiscard]] std::string finalizer_of(Group group);
+
+inline constexpr std::string_view kCreatedByLabel = "app.kubernetes.io/created-by";
+inline constexpr std::string_view kCreatedByValue = "topolvm-controller";
+
+inline constexpr std::string_view kAbandonAnnotation = "lvmd.io/abandon";
+
+// The kube store persists LogicalVolume::restore_from in this annotation [R-ONLINE-2].
+inline constexpr std::string_view kRestoreFromAnnotation = "lvmd.io/restore-from";
+// Pins the device class before the volume is created. Empty means the default class [R-CREATE-8].
+inline constexpr std::string_view kDeviceClassAnnotation = "lvmd.io/device-class";
+// A new value requests a retry of a failed backup, restore or backup deletion [R-ONLINE-6].
+inline constexpr std::string_view kRetryAnnotation = "lvmd.io/retry-requested-at";
+
+// True if the pendingdeletion annotation tells the reconciler to ignore the object [R-OBJ-5].
+[[nodiscard]] bool is_pending_deletion(const LogicalVolume& volume);
+
+// True if kAbandonAnnotation permits deleting the object without removing its LV [R-DELETE-5].
+[[nodiscard]] bool is_abandoned(const LogicalVolume& volume);
+
+// Returns the value of kRetryAnnotation, or an empty string.
+[[nodiscard]] std::string retry_request(const LogicalVolume& volume);
+
+// True if the volume was ever created. The reconciler never creates it again [R-RUN-4].
+[[nodiscard]] bool has_volume(const LogicalVolume& volume);
+
+// True if the snapshot was backed up to a repository. Its LV is then no longer needed, is never
+// expanded, and is not reported as missing [R-ONLINE-5].
+[[nodiscard]] bool is_backed_up(const LogicalVolume& volume);
+
+// True if the object has spec.source, and so may have a VolumeSnapshotClass.
+[[nodiscard]] bool may_have_snapshot_class(const LogicalVolume& object);
+
+// Returns the name of the object from whose volume or backup this volume is created. Empty for a
+// blank volume, and if spec.restoreFrom has a restic snapshot ID.
+[[nodiscard]] const std::string& source_name(const LogicalVolume& object);
+
+// True if the objects differ only in resourceVersion, status and what the reconciler itself sets
+// [R-FAIL-5].
+[[nodiscard]] bool same_request(const LogicalVolume& a, const LogicalVolume& b);
+
+}  // namespace lvmd::inline api

@@ -1,0 +1,17 @@
+api_deps = [base_dep]
+api = static_library(
+  'api',
+  'backoff.cpp',
+  'backup_location.cpp',
+  'condition.cpp',
+  'csi_lifecycle.cpp',
+  'logical_volume.cpp',
+  'names.cpp',
+  'quantity.cpp',
+  'snapshot_class.cpp',
+  'text_limit.cpp',
+  'transfer.cpp',
+  dependencies: api_deps,
+  kwargs: module_options,
+)
+api_dep = declare_dependency(link_with: api, dependencies: api_deps)

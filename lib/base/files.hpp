@@ -1,0 +1,38 @@
+// Helpers that read and write files. `what` describes the operation, and starts the message of a
+// returned Error.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <string_view>
+
+#include "lib/base/result.hpp"
+
+namespace lvmd {
+
+// Returns the first line without its newline, or an empty string if the file cannot be read.
+[[nodiscard]] std::string first_line(const std::filesystem::path& path);
+
+// Returns /proc/<pid>/comm (at most 15 characters), or an empty string if there is no such process.
+[[nodiscard]] std::string program_name(pid_t pid);
+
+// True if `path` refers to the same inode as `fd`.
+[[nodiscard]] bool is_same_file(int fd, const std::filesystem::path& path);
+
+// Reads from the current position to the end of the file.
+[[nodiscard]] Result<std::string> read_all(int fd, std::string_view what);
+
+// Reads `count` bytes at `offset`, fewer only at the end of the file.
+[[nodiscard]] Result<std::string> read_at(int fd, std::uint64_t offset, std::size_t count,
+                                          std::string_view what);
+
+[[nodiscard]] Status write_all(int fd, std::string_view bytes, std::string_view what);
+
+[[nodiscard]] Status write_all_at(int fd, std::string_view bytes, off_t offset,
+                                  std::string_view what);
+
+}  // namespace lvmd

@@ -1,0 +1,302 @@
+#include "lib/client/lvmd_client.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "lib/api/reason.hpp"
+#include "lib/client/connection.hpp"
+#include "lvmd.grpc.pb.h"
+#include "lvmd/v1/mount.grpc.pb.h"
+#include "lvmd/v1/owner.grpc.pb.h"
+
+namespace lvmd::client {
+namespace {
+
+// Metadata of the calls that create volumes [P-OWNER-2, P-XFER-25].
+constexpr const char* kOwnerKey = "lvmd-owner";
+constexpr const char* kRestoreKey = "lvmd-restore";
+
+// Returns "vg0" for "/dev/vg0/name".
+std::string group_in_path(std::string_view path) {
+  constexpr std::string_view kPrefix = "/dev/";
+  if (!path.starts_with(kPrefix)) return {};
+  path.remove_prefix(kPrefix.size());
+  const std::size_t slash = path.find('/');
+  return slash == std::string_view::npos ? std::string{} : std::string{path.substr(0, slash)};
+}
+
+const proto::LogicalVolume* find_by_name(const proto::GetLVListResponse& list,
+                                         const std::string& name) {
+  const auto found =
+      std::ranges::find(list.volumes(), name, [](const auto& listed) { return listed.name(); });
+  return found == list.volumes().end() ? nullptr : &*found;
+}
+
+// The class was removed or became unusable meanwhile, or there is no default class.
+bool is_unusable_class(const Error& error) {
+  return error.code == Code::kNotFound ||
+         (error.code == Code::kUnavailable && error.reason != reconciler_reason::kLvmdUnreachable);
+}
+
+// [P-WATCH-7]
+Capacity to_capacity(const proto::WatchResponse& state) {
+  Capacity capacity{.default_class = state.free_bytes()};
+  for (const auto& item : state.items())
+    capacity.classes[item.device_class()] =
+        item.has_thin_pool() ? item.thin_pool().overprovision_bytes() : item.free_bytes();
+  return capacity;
+}
+
+std::vector<ClassVolumeGroup> usable_classes(const v1::ListVolumesResponse& all,
+                                             const std::string& volume) {
+  std::vector<ClassVolumeGroup> classes;
+  for (const v1::ClassState& state : all.classes()) {
+    if (!state.problem().empty()) continue;
+    const bool has_volume = std::ranges::any_of(all.volumes(), [&](const auto& listed) {
+      return listed.name() == volume && listed.device_class() == state.name();
+    });
+    classes.push_back({.device_class = state.name(),
+                       .volume_group = state.volume_group(),
+                       .has_volume = has_volume});
+  }
+  return classes;
+}
+
+Inventory to_inventory(const v1::ListVolumesResponse& all) {
+  Inventory inventory{.classes = {}, .volumes = {}, .is_complete = true};
+  for (const v1::ClassState& state : all.classes()) {
+    if (!state.problem().empty()) {
+      inventory.unusable.push_back({.name = state.name(), .problem = state.problem()});
+      continue;
+    }
+    inventory.classes.insert(state.name());
+    if (state.is_default()) inventory.classes.emplace();
+  }
+  for (const v1::OwnedVolume& volume : all.volumes())
+    inventory.volumes.push_back({.device_class = volume.device_class(),
+                                 .name = volume.name(),
+                                 .path = volume.path(),
+                                 .size = Quantity{volume.size_bytes()},
+                                 .owner = volume.owner()});
+  return inventory;
+}
+
+class LvmdClient final : public VolumeService {
+ public:
+  LvmdClient(const std::string& socket_path, std::chrono::milliseconds timeout)
+      : lvmd_(socket_path, timeout),
+        volumes_(lvmd_.stub<proto::LVService>()),
+        groups_(lvmd_.stub<proto::VGService>()),
+        owners_(lvmd_.stub<v1::OwnerService>()) {}
+
+  Result<std::vector<ClassVolumeGroup>> classes(const std::string& name) override {
+    ASSIGN_OR_RETURN(const auto all, list_all());
+    if (all) return usable_classes(*all, name);
+    ASSIGN_OR_RETURN(const auto state, state_now());
+    std::vector<ClassVolumeGroup> classes;
+    for (const auto& item : state.items()) {
+      ASSIGN_OR_RETURN(auto group, group_of({.name = name, .device_class = item.device_class()}));
+      classes.push_back(std::move(group));
+    }
+    return classes;
+  }
+
+  Result<std::optional<Quantity>> find(const VolumeName& volume) override {
+    ASSIGN_OR_RETURN(const auto listed, list(volume.device_class));
+    const proto::LogicalVolume* const found = find_by_name(listed, volume.name);
+    if (found == nullptr) return std::nullopt;
+    return Quantity{found->size_bytes()};
+  }
+
+  Result<std::string> default_class() override {
+    ASSIGN_OR_RETURN(const auto all, list_all());
+    if (all)
+      for (const v1::ClassState& state : all->classes())
+        if (state.is_default()) return state.name();
+    return std::string{};
+  }
+
+  Result<Inventory> inventory() override {
+    ASSIGN_OR_RETURN(const auto all, list_all());
+    if (all) return to_inventory(*all);
+    ASSIGN_OR_RETURN(const auto state, state_now());
+    // List the default class last, so that its volumes appear under the class's real name.
+    std::vector<std::string> classes;
+    for (const auto& item : state.items()) classes.push_back(item.device_class());
+    classes.emplace_back();
+    Inventory inventory;
+    std::set<std::string> paths;
+    for (const std::string& device_class : classes) {
+      const auto listed = list(device_class);
+      if (!listed && is_unusable_class(listed.error())) continue;
+      RETURN_IF_ERROR(listed);
+      inventory.classes.insert(device_class);
+      for (const auto& volume : listed->volumes())
+        if (paths.insert(volume.path()).second)
+          inventory.volumes.push_back({.device_class = device_class,
+                                       .name = volume.name(),
+                                       .path = volume.path(),
+                                       .size = Quantity{volume.size_bytes()}});
+    }
+    return inventory;
+  }
+
+  Result<Quantity> create(const VolumeName& volume, const std::string& option_class, Quantity size,
+                          const std::string& owner, const std::string& restore) override {
+    auto request = make_volume_request<proto::CreateLVRequest>(volume);
+    request.set_lvcreate_option_class(option_class);
+    request.set_size_bytes(size.value);
+    ASSIGN_OR_RETURN(const auto created, lvmd_.call(*volumes_, &Volumes::CreateLV, request,
+                                                    {{kOwnerKey, owner}, {kRestoreKey, restore}}));
+    return Quantity{created.volume().size_bytes()};
+  }
+
+  Result<Quantity> create_snapshot(const VolumeName& volume, const std::string& source,
+                                   const std::string& access_type, Quantity size,
+                                   const std::string& owner) override {
+    auto request = make_volume_request<proto::CreateLVSnapshotRequest>(volume);
+    request.set_source_volume(source);
+    request.set_access_type(access_type);
+    request.set_size_bytes(size.value);
+    ASSIGN_OR_RETURN(const auto created, lvmd_.call(*volumes_, &Volumes::CreateLVSnapshot, request,
+                                                    {{kOwnerKey, owner}}));
+    return Quantity{created.snapshot().size_bytes()};
+  }
+
+  Result<Quantity> resize(const VolumeName& volume, Quantity size) override {
+    auto request = make_volume_request<proto::ResizeLVRequest>(volume);
+    request.set_size_bytes(size.value);
+    ASSIGN_OR_RETURN(const auto resized, lvmd_.call(*volumes_, &Volumes::ResizeLV, request));
+    return Quantity{resized.size_bytes()};
+  }
+
+  Status set_owner(const VolumeName& volume, const std::string& owner) override {
+    auto request = make_volume_request<v1::SetOwnerRequest>(volume);
+    request.set_owner(owner);
+    return status_of(lvmd_.call(*owners_, &Owners::SetOwner, request));
+  }
+
+  Status remove(const VolumeName& volume) override {
+    return status_of(lvmd_.call(*volumes_, &Volumes::RemoveLV,
+                                make_volume_request<proto::RemoveLVRequest>(volume)));
+  }
+
+  Status watch(const CapacityCallback& callback) override {
+    return lvmd_.watch_stream<proto::WatchResponse>(
+        [&](grpc::ClientContext& context) { return groups_->Watch(&context, proto::Empty{}); },
+        [&](const proto::WatchResponse& state) { callback(to_capacity(state)); });
+  }
+
+  void cancel() override { lvmd_.cancel_all(); }
+
+ private:
+  using Volumes = proto::LVService::Stub;
+  using Groups = proto::VGService::Stub;
+  using Owners = v1::OwnerService::Stub;
+
+  template <typename Response>
+  static Status status_of(const Result<Response>& called) {
+    RETURN_IF_ERROR(called);
+    return {};
+  }
+
+  // Returns nullopt if lvmd has no OwnerService.
+  Result<std::optional<v1::ListVolumesResponse>> list_all() {
+    auto listed = lvmd_.call(*owners_, &Owners::ListVolumes, v1::ListVolumesRequest{});
+    if (listed) return std::move(*listed);
+    if (listed.error().code == Code::kUnimplemented) return std::nullopt;
+    return std::unexpected(std::move(listed.error()));
+  }
+
+  Result<proto::WatchResponse> state_now() {
+    proto::WatchResponse state;
+    const Status watched = lvmd_.exchange([&](grpc::ClientContext& context) {
+      const auto stream = groups_->Watch(&context, proto::Empty{});
+      if (!stream->Read(&state)) return stream->Finish();
+      context.TryCancel();
+      static_cast<void>(stream->Finish());  // Cancelled by this client.
+      return grpc::Status::OK;
+    });
+    RETURN_IF_ERROR(watched);
+    return state;
+  }
+
+  Result<proto::GetLVListResponse> list(const std::string& device_class) {
+    proto::GetLVListRequest request;
+    request.set_device_class(device_class);
+    return lvmd_.call(*groups_, &Groups::GetLVList, request);
+  }
+
+  // For an lvmd without OwnerService, such as TopoLVM's. In that protocol, only the path of a
+  // volume reveals the volume group [P-MSG-7]. See docs/adr/0009-class-of-a-volume-group.md.
+  Result<ClassVolumeGroup> group_of(const VolumeName& volume) {
+    ASSIGN_OR_RETURN(const auto listed, list(volume.device_class));
+    ClassVolumeGroup group{.device_class = volume.device_class,
+                           .volume_group = {},
+                           .has_volume = find_by_name(listed, volume.name) != nullptr};
+    if (listed.volumes_size() > 0) group.volume_group = group_in_path(listed.volumes(0).path());
+    if (group.volume_group.empty())
+      return fail(Code::kFailedPrecondition,
+                  "lvmd does not report the volume group of device class {}: set "
+                  "spec.deviceClass to the intended class",
+                  volume.device_class);
+    return group;
+  }
+
+  Connection lvmd_;
+  std::unique_ptr<Volumes> volumes_;
+  std::unique_ptr<Groups> groups_;
+  std::unique_ptr<Owners> owners_;
+};
+
+}  // namespace
+
+std::unique_ptr<VolumeService> make_lvmd_client(const std::string& socket_path,
+                                                std::chrono::milliseconds timeout) {
+  return std::make_unique<LvmdClient>(socket_path, timeout);
+}
+
+namespace {
+
+VolumeUses to_uses(const v1::VolumesInUse& message) {
+  VolumeUses uses{.csi_driver = message.csi_driver()};
+  for (const v1::VolumeInUse& volume : message.volumes()) {
+    // The name is the UID of one object. If two volume groups have it, the CSI driver refuses both.
+    VolumeUse& use = uses.volumes[volume.name()];
+    use.staged = use.staged || volume.staged();
+    use.publications += volume.publications();
+    for (const v1::FailedCall& failure : volume.failures())
+      use.failures.push_back(
+          {.call = failure.call(), .reason = failure.reason(), .message = failure.message()});
+  }
+  return uses;
+}
+
+class VolumeUseClient final : public VolumeUseService {
+ public:
+  explicit VolumeUseClient(const std::string& socket_path)
+      : lvmd_(socket_path, kCallTimeout), mounts_(lvmd_.stub<v1::MountService>()) {}
+
+  Status watch(const Callback& callback) override {
+    return lvmd_.watch_stream<v1::VolumesInUse>(
+        [&](grpc::ClientContext& context) {
+          return mounts_->Watch(&context, v1::WatchMountsRequest{});
+        },
+        [&](const v1::VolumesInUse& message) { callback(to_uses(message)); });
+  }
+
+  void stop() override { lvmd_.cancel_all(); }
+
+ private:
+  Connection lvmd_;
+  std::unique_ptr<v1::MountService::Stub> mounts_;
+};
+
+}  // namespace
+
+std::unique_ptr<VolumeUseService> make_volume_use_client(const std::string& socket_path) {
+  return std::make_unique<VolumeUseClient>(socket_path);
+}
+
+}  // namespace lvmd::client

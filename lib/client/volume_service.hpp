@@ -1,0 +1,85 @@
+// The client interface through which lvmd-reconciler manages volumes. See docs/protocol.md.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/api/inventory.hpp"
+#include "lib/api/quantity.hpp"
+#include "lib/base/result.hpp"
+
+namespace lvmd::client {
+
+// An empty device class selects lvmd's default class.
+struct VolumeName {
+  std::string name;
+  std::string device_class;
+};
+
+// A usable device class and its volume group.
+struct ClassVolumeGroup {
+  std::string device_class;
+  std::string volume_group;
+  // True if the class has a volume with the requested name.
+  bool has_volume = false;
+};
+
+// Thread-safe. Every call blocks until lvmd responds. A failed call returns lvmd's code and
+// message, or Unavailable if lvmd is unreachable.
+class VolumeService {
+ public:
+  VolumeService() = default;
+  VolumeService(const VolumeService&) = delete;
+  VolumeService& operator=(const VolumeService&) = delete;
+  virtual ~VolumeService() = default;
+
+  // Returns the usable device classes in the order of lvmd.yaml, and whether each has a volume
+  // `name`. Returns FailedPrecondition if a volume group is unknown, as can happen with TopoLVM's
+  // lvmd.
+  [[nodiscard]] virtual Result<std::vector<ClassVolumeGroup>> classes(const std::string& name) = 0;
+
+  // Returns the actual size of the volume, or nullopt if the class has no such volume.
+  [[nodiscard]] virtual Result<std::optional<Quantity>> find(const VolumeName& volume) = 0;
+
+  // The name of the default class; empty when there is none or lvmd cannot report it.
+  [[nodiscard]] virtual Result<std::string> default_class() = 0;
+
+  // All volumes of all usable classes.
+  [[nodiscard]] virtual Result<Inventory> inventory() = 0;
+
+  // Returns the actual size. `option_class` names an lvcreate option class. `owner` identifies the
+  // caller in an LVM tag of the new volume. `restore` is the ID of a restore that must fill the
+  // volume before a pod can use it. All three may be empty. TopoLVM's lvmd ignores the last two.
+  [[nodiscard]] virtual Result<Quantity> create(const VolumeName& volume,
+                                                const std::string& option_class, Quantity size,
+                                                const std::string& owner,
+                                                const std::string& restore) = 0;
+
+  // Like create(), for a snapshot of the volume `source`. `access_type` is "ro" or "rw".
+  [[nodiscard]] virtual Result<Quantity> create_snapshot(const VolumeName& volume,
+                                                         const std::string& source,
+                                                         const std::string& access_type,
+                                                         Quantity size,
+                                                         const std::string& owner) = 0;
+
+  // Expands the volume and returns its actual size. Never shrinks it.
+  [[nodiscard]] virtual Result<Quantity> resize(const VolumeName& volume, Quantity size) = 0;
+
+  // Sets the owner tag, or removes it if `owner` is empty. TopoLVM's lvmd returns Unimplemented.
+  [[nodiscard]] virtual Status set_owner(const VolumeName& volume, const std::string& owner) = 0;
+
+  // Returns NotFound if the volume does not exist.
+  [[nodiscard]] virtual Status remove(const VolumeName& volume) = 0;
+
+  // Calls `callback` with the current capacity and after each change. Returns when lvmd ends the
+  // stream, becomes unavailable, or sends no first message within 30 s.
+  using CapacityCallback = std::function<void(const Capacity&)>;
+  [[nodiscard]] virtual Status watch(const CapacityCallback& callback) = 0;
+
+  // Makes all current and future calls return Cancelled. lvmd still finishes the work.
+  virtual void cancel() = 0;
+};
+
+}  // namespace lvmd::client

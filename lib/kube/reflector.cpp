@@ -1,0 +1,196 @@
+#include "lib/kube/reflector.hpp"
+
+#include <fmt/format.h>
+#include <poll.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "lib/api/backoff.hpp"
+#include "lib/base/log.hpp"
+#include "lib/kube/kube_api.hpp"
+#include "lib/kube/watch_event.hpp"
+
+namespace lvmd::kube {
+
+std::vector<std::string> LineSplitter::feed(std::string_view piece) {
+  std::vector<std::string> lines;
+  for (std::size_t end = piece.find('\n'); end != std::string_view::npos; end = piece.find('\n')) {
+    partial_line_ += piece.substr(0, end);
+    piece.remove_prefix(end + 1);
+    if (!partial_line_.empty()) lines.push_back(std::exchange(partial_line_, {}));
+  }
+  partial_line_ += piece;
+  return lines;
+}
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr milliseconds kCrdPollInterval{30'000};  // [R-KUBE-5]
+constexpr seconds kWatch{300};
+// The server normally ends the watch itself.
+constexpr seconds kWatchGrace{60};
+// The API server sends a bookmark every minute, but does not guarantee it [R-KUBE-7].
+constexpr seconds kWatchIdleTimeout{90};
+
+// A list and a watch of metadata have different kinds of responses.
+std::string accepted(const ResourceHandler& handler, std::string_view kind) {
+  if (!handler.wants_only_metadata()) return "application/json";
+  return fmt::format("application/json;as={};v=v1;g=meta.k8s.io", kind);
+}
+
+}  // namespace
+
+Reflector::Reflector(const KubeOptions& options, ResourceHandler& handler, int stop_fd)
+    : handler_(handler), stop_fd_(stop_fd), http_(options, stop_fd), thread_([this] { run(); }) {}
+
+void Reflector::run() {
+  while (!stopped()) {
+    const Status listed = list();
+    if (listed) {
+      succeeded();
+      watch_until_relist();
+    } else if (listed.error().code == Code::kNotFound) {
+      handle_missing_crd();
+      pause(kCrdPollInterval);
+    } else {
+      failed("list", listed.error());
+    }
+  }
+}
+
+void Reflector::watch_until_relist() {
+  while (!stopped()) {
+    const auto begin = std::chrono::steady_clock::now();
+    const Status ended = watch();
+    const bool lasted = std::chrono::steady_clock::now() - begin >= kFirstRetry;
+    if (ended && lasted) {
+      succeeded();
+      continue;
+    }
+    // The watch has expired, or the CRD was deleted: a list returns the current state [R-KUBE-3].
+    if (!ended &&
+        (ended.error().code == Code::kOutOfRange || ended.error().code == Code::kNotFound))
+      return;
+    selector_refused_ =
+        !ended && ended.error().code == Code::kInvalidArgument && !selector_.empty();
+    if (selector_refused_) return;
+    failed("watch", ended
+                        ? make_error(Code::kUnavailable, "the server closed the watch immediately")
+                        : ended.error());
+  }
+}
+
+Result<std::string> Reflector::checked(Result<HttpResponse> response) {
+  if (response) retry_after_ = response->retry_after;
+  return body_of(std::move(response));
+}
+
+Status Reflector::list_pages() {
+  handler_.begin_list();
+  std::string continuation;
+  do {
+    ASSIGN_OR_RETURN(
+        const auto body,
+        checked(http_.send({.path = list_path(handler_.path(), selector_, continuation),
+                            .accept = accepted(handler_, "PartialObjectMetadataList")})));
+    ASSIGN_OR_RETURN(auto page, parse_list(body));
+    for (const nlohmann::json& item : page.items) RETURN_IF_ERROR(handler_.add_listed(item));
+    resource_version_ = std::move(page.resource_version);
+    continuation = std::move(page.continuation);
+  } while (!continuation.empty());
+  handler_.end_list();
+  return {};
+}
+
+Status Reflector::list() {
+  selector_ = handler_.field_selector();
+  // [R-KUBE-4]
+  if (!std::exchange(selector_refused_, false)) {
+    Status listed = list_pages();
+    if (listed || listed.error().code != Code::kInvalidArgument || selector_.empty()) return listed;
+  }
+  log::notice(fmt::format("{}: the CRD does not support the field selector; watching all objects",
+                          handler_.name()));
+  selector_.clear();
+  return list_pages();
+}
+
+Status Reflector::handle_event(std::string_view line) {
+  ASSIGN_OR_RETURN(auto event, parse_watch_event(line));
+  if (event.kind == WatchEvent::Kind::kUpserted) RETURN_IF_ERROR(handler_.put(event.object));
+  if (event.kind == WatchEvent::Kind::kDeleted) RETURN_IF_ERROR(handler_.erase(event.object));
+  resource_version_ = std::move(event.resource_version);
+  succeeded();
+  return {};
+}
+
+Status Reflector::watch() {
+  LineSplitter lines;
+  Status parsed;
+  bool is_open = false;
+  HttpClient::StreamHandler handler;
+  // From now on every change is reported, so all objects are known again.
+  handler.on_open = [&] { synced_ = is_open = true; };
+  handler.on_data = [&](std::string_view piece) {
+    for (const std::string& line : lines.feed(piece))
+      // After a line that cannot be parsed, the rest is not usable.
+      if (parsed) parsed = handle_event(line);
+  };
+  auto response =
+      http_.send({.path = watch_path(handler_.path(), selector_, resource_version_, kWatch.count()),
+                  .timeout = kWatch + kWatchGrace,
+                  .idle_timeout = kWatchIdleTimeout,
+                  .accept = accepted(handler_, "PartialObjectMetadata")},
+                 &handler);
+  if (!parsed) return parsed;
+  // An idle watch is not an error. The next request shows whether the server is reachable.
+  if (!response && response.error().code == Code::kDeadlineExceeded && is_open) return {};
+  const auto ended = checked(std::move(response));
+  RETURN_IF_ERROR(ended);
+  return {};
+}
+
+void Reflector::handle_missing_crd() {
+  synced_ = true;
+  handler_.begin_list();
+  handler_.end_list();
+  if (!std::exchange(missing_crd_logged_, true))
+    log::notice(fmt::format("{}: the CRD is not installed; checking again every {} s",
+                            handler_.name(),
+                            std::chrono::duration_cast<seconds>(kCrdPollInterval).count()));
+}
+
+void Reflector::failed(const char* what, const Error& error) {
+  if (stopped()) return;
+  synced_ = false;
+  ++failures_;
+  const auto wait = std::max<milliseconds>(retry_after(failures_, random_jitter()), retry_after_);
+  retry_after_ = seconds{0};
+  log::warning(fmt::format("{}: {} failed, trying again in {} ms: {}", handler_.name(), what,
+                           wait.count(), describe(error)));
+  pause(wait);
+}
+
+void Reflector::succeeded() {
+  synced_ = true;
+  if (std::exchange(failures_, 0U) > 0)
+    log::notice(fmt::format("{}: the API server is reachable again", handler_.name()));
+  missing_crd_logged_ = false;
+}
+
+bool Reflector::stopped() const {
+  pollfd stop{.fd = stop_fd_, .events = POLLIN, .revents = 0};
+  return ::poll(&stop, 1, 0) > 0;
+}
+
+void Reflector::pause(milliseconds time) const {
+  pollfd stop{.fd = stop_fd_, .events = POLLIN, .revents = 0};
+  static_cast<void>(::poll(&stop, 1, static_cast<int>(time.count())));
+}
+
+}  // namespace lvmd::kube

@@ -1,0 +1,7 @@
+# Modules in the order of their dependencies (docs/modules.md).
+subdir('base')
+subdir('http')
+subdir('api')
+subdir('fs_types')
+subdir('kube')
+subdir('client')

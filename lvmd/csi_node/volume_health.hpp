@@ -1,0 +1,32 @@
+// Builds the CSI health messages for volumes [P-CSI-27, P-CSI-28] and volume groups [P-CSI-29].
+#pragma once
+
+#include <string>
+
+#include "csi.pb.h"
+#include "lvmd/model/device_class.hpp"
+#include "lvmd/server/health_service.hpp"
+#include "lvmd/v1/mount.pb.h"
+#include "lvmd/volumes/service/read_model.hpp"
+#include "lvmd/volumes/service/volume_device.hpp"
+
+namespace lvmd::csi_node {
+
+// Returns one entry for each kind of problem, whose message lists the affected volume groups. A VG
+// that cannot be used at all is unreachable. A VG that `health` reports as not serving, or with a
+// warning, is degraded.
+[[nodiscard]] ::csi::v1::NodeGetStorageHealthResponse storage_health(
+    const model::ClassCatalog& catalog, const volumes::ReadModel& read_model,
+    const server::HealthSource& health);
+
+// Returns the problems of the volume in the format of CSI 1.13: a faulty LV or thin pool, an
+// inactive or suspended device, or file system errors. Reads the suspended state from the sysfs
+// directory `block_devices`, because the kernel sends no event when that state changes.
+[[nodiscard]] ::csi::v1::VolumeHealth health_of(
+    const volumes::ResolvedVolume& volume, const v1::GetUsageResponse& usage,
+    const std::string& block_devices = "/sys/dev/block");
+
+// Converts to the format of CSI 1.12. The condition is abnormal if there is any problem.
+[[nodiscard]] ::csi::v1::VolumeCondition condition_of(const ::csi::v1::VolumeHealth& health);
+
+}  // namespace lvmd::csi_node

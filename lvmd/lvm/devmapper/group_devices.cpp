@@ -1,0 +1,115 @@
+#include "lvmd/lvm/devmapper/group_devices.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "lvmd/model/names.hpp"
+
+namespace lvmd::devmapper {
+namespace {
+
+// Matches the LV's device "vg-lv" and its layers ("vg-lv-real"). Hyphens inside names are doubled.
+bool is_device_of(std::string_view device, std::string_view mapped_volume) {
+  if (!device.starts_with(mapped_volume)) return false;
+  const std::string_view rest = device.substr(mapped_volume.size());
+  return rest.empty() || (rest.front() == '-' && !rest.starts_with("--"));
+}
+
+class Resumer {
+ public:
+  Resumer(DmControl control, std::vector<ListedDevice> listed, std::string_view vg_id)
+      : control_(std::move(control)), listed_(std::move(listed)), vg_id_(vg_id) {}
+
+  // Resumes the devices below first: a pool reads its metadata when it is resumed.
+  Status visit(std::uint64_t number) {
+    if (!seen_.insert(number).second) return {};
+    ASSIGN_OR_RETURN(const auto info, control_.info(number));
+    if (!info || !parse_device_uuid(info->uuid, vg_id_)) return {};
+    ASSIGN_OR_RETURN(const auto below, control_.dependencies(number));
+    for (const std::uint64_t each : below)
+      if (is_mapped(each)) RETURN_IF_ERROR(visit(each));
+    const model::DeviceState& state = info->state;
+    if (!state.suspended || !state.live_table) return {};
+    if (state.inactive_table) RETURN_IF_ERROR(control_.clear(number));
+    RETURN_IF_ERROR(control_.resume(number));
+    resumed_.push_back(name_of(number));
+    return {};
+  }
+
+  [[nodiscard]] const std::vector<ListedDevice>& listed() const { return listed_; }
+  [[nodiscard]] std::vector<std::string> resumed() && { return std::move(resumed_); }
+
+ private:
+  [[nodiscard]] bool is_mapped(std::uint64_t number) const {
+    return std::ranges::find(listed_, number, &ListedDevice::number) != listed_.end();
+  }
+  [[nodiscard]] std::string name_of(std::uint64_t number) const {
+    const auto found = std::ranges::find(listed_, number, &ListedDevice::number);
+    return found == listed_.end() ? std::string{} : found->name;
+  }
+
+  DmControl control_;
+  std::vector<ListedDevice> listed_;
+  std::string_view vg_id_;
+  std::set<std::uint64_t> seen_;
+  std::vector<std::string> resumed_;
+};
+
+}  // namespace
+
+Result<std::vector<std::string>> resume_volumes(std::string_view vg_name, std::string_view vg_id,
+                                                const std::set<std::string, std::less<>>& volumes) {
+  ASSIGN_OR_RETURN(auto control, DmControl::open());
+  ASSIGN_OR_RETURN(auto listed, control.list());
+  Resumer resumer{std::move(control), std::move(listed), vg_id};
+  for (const std::string& volume : volumes) {
+    const std::string mapped = model::dm_device_name(vg_name, volume);
+    for (const ListedDevice& device : resumer.listed())
+      if (is_device_of(device.name, mapped)) RETURN_IF_ERROR(resumer.visit(device.number));
+  }
+  return std::move(resumer).resumed();
+}
+
+Result<std::vector<GroupDevice>> list_group_devices(std::string_view vg_id) {
+  ASSIGN_OR_RETURN(auto control, DmControl::open());
+  ASSIGN_OR_RETURN(const auto all, control.list());
+  std::vector<GroupDevice> devices;
+  for (const ListedDevice& listed : all) {
+    ASSIGN_OR_RETURN(const auto info, control.info(listed.number));
+    const auto volume = info ? parse_device_uuid(info->uuid, vg_id) : std::nullopt;
+    if (!volume) continue;
+    ASSIGN_OR_RETURN(const auto below, control.dependencies(listed.number));
+    devices.push_back({.listed = listed, .info = *info, .volume = *volume, .below = below});
+  }
+  return devices;
+}
+
+Status remove_devices(std::vector<GroupDevice> devices) {
+  const auto in_use = [](const GroupDevice& device) {
+    return fail(Code::kFailedPrecondition,
+                "a process, a mount or another device keeps /dev/mapper/{} open",
+                device.listed.name);
+  };
+  for (const GroupDevice& device : devices) {
+    const auto may_use_it = [&device](const GroupDevice& other) {
+      return other.info.state.inactive_table ||
+             std::ranges::count(other.below, device.listed.number) != 0;
+    };
+    if (device.info.state.open_count > std::ranges::count_if(devices, may_use_it))
+      return in_use(device);
+  }
+  ASSIGN_OR_RETURN(const auto control, DmControl::open());
+  // An inactive table also holds devices open, so `below` does not determine the order.
+  while (!devices.empty()) {
+    std::vector<GroupDevice> open;
+    for (const GroupDevice& device : devices) {
+      ASSIGN_OR_RETURN(const auto removed, control.remove(device.info.uuid));
+      if (!removed) open.push_back(device);
+    }
+    if (open.size() == devices.size()) return in_use(open.front());
+    devices = std::move(open);
+  }
+  return {};
+}
+
+}  // namespace lvmd::devmapper

@@ -1,0 +1,240 @@
+#include "lvmd/lvm/state/vg_discovery.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <sstream>
+#include <utility>
+
+#include "lib/base/log.hpp"
+#include "lib/base/parse_number.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/base/run_program.hpp"
+#include "lvmd/lvm/state/group_identity.hpp"
+#include "lvmd/lvm/state/hidden_devices.hpp"
+#include "lvmd/model/device_filter.hpp"
+
+namespace lvmd::state {
+namespace {
+
+// `devices`: settings that restrict the devices and turn hints off.
+std::vector<std::string> as_query(std::vector<std::string> arguments, const std::string& devices) {
+  // --nolocking: a worker of a killed lvmd may still hold the lock, and reads must not wait for it
+  // [P-RUN-10]. During a commit, vgs sees either the old or the new state.
+  // No hints: with --nolocking, LVM rewrites the hints file even during a vgcreate. The file then
+  // lacks the new VG, and no LVM command finds that VG until another device appears.
+  // backup=0: vgs would refresh an outdated metadata backup, which needs the lock (P-RUN-24).
+  arguments.insert(arguments.end(), {"--config",
+                                     "global{wait_for_locks=0}backup{backup=0}" + devices +
+                                         model::kDefaultReportFormat,
+                                     "--nolocking"});
+  return arguments;
+}
+
+bool has_timed_out(const Result<ProgramOutput>& printed) {
+  return !printed && printed.error().code == Code::kDeadlineExceeded;
+}
+
+}  // namespace
+
+Result<ProgramOutput> VgDiscovery::run_lvm(std::vector<std::string> arguments,
+                                           std::chrono::milliseconds limit,
+                                           const std::vector<std::string>& environment) const {
+  arguments.insert(arguments.begin(), std::next(lvm_.begin()), lvm_.end());
+  return run_program(lvm_.front(), arguments, limit, environment);
+}
+
+Result<std::vector<HostDevice>> VgDiscovery::find_host_devices(
+    const std::string& configuration, std::chrono::milliseconds limit) const {
+  DeviceStack stack{hidden_};
+  const bool with_volumes = setting_in(configuration, "scan_lvs") != "0";
+  // Each iteration resolves one level of VGs that are stacked on LVs. Most hosts have none.
+  for (;;) {
+    std::vector<HostDevice> devices = stack.host_devices(probe_.block_devices(), with_volumes);
+    const auto unresolved = stack.pop_unresolved_groups();
+    if (unresolved.empty()) return devices;
+    for (const auto& [group, nodes] : unresolved) {
+      const auto only = model::only_devices(nodes);
+      if (!only) continue;
+      auto printed = run_lvm(as_query(lvs_tags_command(), *only), limit);
+      if (!has_timed_out(printed) && (!printed || printed->out.empty())) {
+        // The metadata may be on other PVs of the group.
+        ASSIGN_OR_RETURN(const auto hidden,
+                         HiddenDevices::all_but(devices, hidden_, configuration));
+        printed =
+            run_lvm(as_query(lvs_tags_command(), hidden.settings()), limit, hidden.environment());
+      }
+      if (has_timed_out(printed)) return std::unexpected(printed.error());
+      if (printed)
+        stack.add_volumes(printed->out);
+      else
+        log::warning(fmt::format("cannot read the LV tags of the volume group with UUID {}, so "
+                                 "lvmd hides the devices on its LVs from LVM: {}",
+                                 group, printed.error().message),
+                     {{log::kVg, volume_group_}});
+    }
+  }
+}
+
+Result<ProgramOutput> VgDiscovery::run_lvmconfig(std::chrono::milliseconds limit) {
+  // Whole sections, because lvmconfig fails for a key that its version does not have.
+  auto printed =
+      run_lvm({"lvmconfig", "--type", "full", "devices", "global", "backup", "activation"}, limit);
+  if (!printed) return printed;
+  const auto value = [&printed](std::string_view key) {
+    return without_quotes(setting_in(printed->out, key));
+  };
+  settings_ = {};
+  if (!value("locking_dir").empty()) settings_.locking_dir = value("locking_dir");
+  if (value("archive") != "0") settings_.archive_dir = value("archive_dir");
+  settings_.autoextend_percent =
+      parse_number<unsigned>(value("thin_pool_autoextend_threshold")).value_or(100);
+  return printed;
+}
+
+Status VgDiscovery::refresh_settings() {
+  const auto printed = run_lvmconfig(kDiscoveryTimeout);
+  return printed ? Status{} : std::unexpected(printed.error());
+}
+
+Result<ProgramOutput> VgDiscovery::run_vgs(std::vector<HostDevice>& devices,
+                                           std::chrono::milliseconds limit) {
+  ASSIGN_OR_RETURN(const auto configuration, run_lvmconfig(limit));
+  ASSIGN_OR_RETURN(devices, find_host_devices(configuration.out, limit));
+  ASSIGN_OR_RETURN(const auto hidden, HiddenDevices::all_but(devices, hidden_, configuration.out));
+  std::vector<std::string> arguments = as_query(
+      {"vgs", "--noheadings", "-o", "pv_name,pv_uuid,vg_uuid,vg_systemid"}, hidden.settings());
+  arguments.push_back(volume_group_);
+  auto named = run_lvm(arguments, limit, hidden.environment());
+  if (named || has_timed_out(named) || !recorded_) return named;
+  // LVM rejects a name that two VGs share, so retry by UUID. --select is only the fallback, because
+  // it reads all VGs and does not report why it skips one.
+  arguments.back() = "--select";
+  arguments.push_back(fmt::format(R"(vg_uuid="{}"&&vg_name="{}")", *recorded_, volume_group_));
+  auto selected = run_lvm(arguments, limit, hidden.environment());
+  if (has_timed_out(selected) || (selected && !selected->out.empty())) return selected;
+  return named;
+}
+
+Result<model::VgAccess> VgDiscovery::identify(const ProgramOutput& printed,
+                                              const std::vector<HostDevice>& devices) {
+  auto access = parse_access(printed, volume_group_);
+  if (!access) return access;
+  for (std::string& path : access->devices) {
+    const dev_t number = device_number_of(path);
+    // The reader reports a device that has disappeared.
+    if (number == 0) continue;
+    const auto device = std::ranges::find(devices, number, &HostDevice::number);
+    if (device == devices.end() || device->backing != backing_of(path))
+      return fail(Code::kDeadlineExceeded,
+                  "volume group {}: the device {} changed during the LVM query: lvmd will retry",
+                  volume_group_, path);
+    // LVM may prefer a name that no filter can express, or that a copy of the PV can take.
+    if (path.contains("/lvm-pv-uuid-") || !model::only_devices(std::span{&path, 1}))
+      path = device->node;
+    if (!device->backing.empty()) access->backings[path] = device->backing;
+  }
+  std::ranges::sort(access->devices);
+  if (!recorded_) {
+    if (const auto written = record_uuid(record_, access->uuid); !written) {
+      unrecorded_ = access->uuid;
+      log::warning(fmt::format("cannot record the UUID of volume group {} yet: {}", volume_group_,
+                               written.error().message),
+                   {{log::kVg, volume_group_}});
+    }
+    recorded_ = recorded_uuid(record_);
+  }
+  auto same = check_uuid(volume_group_, recorded_.value_or(access->uuid), access->uuid);
+  if (same) return access;
+  // The recorded VG may be on a device that does not respond.
+  if (!hidden_.empty()) same.error().code = Code::kDeadlineExceeded;
+  return std::unexpected(same.error());
+}
+
+bool VgDiscovery::record_has_changed() const { return recorded_uuid(record_) != recorded_; }
+
+void VgDiscovery::retry_record() {
+  if (!unrecorded_.empty() && record_uuid(record_, unrecorded_)) unrecorded_.clear();
+}
+
+Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
+  recorded_ = recorded_uuid(record_);
+  unrecorded_.clear();
+  // While the same devices hang, LVM's result is the same.
+  if (failure_ && !hidden_.empty() && probe_.still_unresponsive() == hidden_)
+    return std::unexpected(*failure_);
+  failure_.reset();
+  ASSIGN_OR_RETURN(auto unresponsive, probe_.unresponsive());
+  if (unresponsive != hidden_ && !unresponsive.empty())
+    log::warning(
+        fmt::format("hiding devices that do not respond: {}", fmt::join(unresponsive, ", ")),
+        {{log::kVg, volume_group_}});
+  hidden_ = std::move(unresponsive);
+  std::vector<HostDevice> devices;
+  const auto printed = run_vgs(devices, limit);
+  if (printed) return identify(*printed, devices);
+  Error error =
+      make_error(Code::kUnavailable, "LVM finds no volume group {} that this host may use: {}",
+                 volume_group_, printed.error().message);
+  if (printed.error().code == Code::kDeadlineExceeded)
+    error =
+        make_error(Code::kDeadlineExceeded,
+                   "LVM did not report the devices of volume group {} within {} s: a device does "
+                   "not respond",
+                   volume_group_, std::chrono::duration_cast<std::chrono::seconds>(limit).count());
+  else if (!hidden_.empty())
+    error =
+        make_error(Code::kDeadlineExceeded,
+                   "volume group {} was not found on any responsive device. Devices that do not "
+                   "respond: {}. Check them in the kernel's log; lvmd continues when they respond",
+                   volume_group_, fmt::join(hidden_, ", "));
+  failure_ =
+      std::move(error).because(reason::kVolumeGroupUnavailable).with(key::kVg, volume_group_);
+  return std::unexpected(*failure_);
+}
+
+Result<model::VgAccess> parse_access(const ProgramOutput& printed, std::string_view volume_group) {
+  model::VgAccess access;
+  std::map<std::string, std::string> device_by_pv;
+  std::istringstream lines{printed.out};
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream fields{line};
+    // Device names, ids and system IDs contain no blanks.
+    std::string device;
+    std::string pv_id;
+    fields >> device >> pv_id >> access.uuid >> access.system_id;
+    // The device of a missing PV is "[unknown]".
+    if (!device.starts_with('/')) continue;
+    device_by_pv[pv_id] = device;
+    access.devices.push_back(std::move(device));
+  }
+  if (access.devices.empty())
+    return fail(Code::kUnavailable, "volume group {} has no device: all its PVs are missing",
+                volume_group);
+  // "WARNING: Not using device /dev/sdb for PV b3G7...". lvmd's own commands use only the devices
+  // of the group, so LVM would not detect the duplicate and refuse a change there.
+  constexpr std::string_view kNotUsed = "Not using device ";
+  constexpr std::string_view kForPv = " for PV ";
+  std::istringstream warnings{printed.errors};
+  for (std::string line; std::getline(warnings, line);) {
+    const std::size_t at = line.find(kNotUsed);
+    const std::size_t pv = at == std::string::npos ? at : line.find(kForPv, at);
+    if (pv == std::string::npos) continue;
+    std::string pv_id = line.substr(pv + kForPv.size());
+    while (pv_id.ends_with('.') || pv_id.ends_with(' ')) pv_id.pop_back();
+    const auto used = device_by_pv.find(pv_id);
+    if (used == device_by_pv.end()) continue;
+    return fail(Code::kFailedPrecondition,
+                "volume group {}: the devices {} and {} have the same PV id {}: hide one of them "
+                "from LVM",
+                volume_group, used->second,
+                line.substr(at + kNotUsed.size(), pv - at - kNotUsed.size()), pv_id);
+  }
+  std::ranges::sort(access.devices);
+  return access;
+}
+
+}  // namespace lvmd::state

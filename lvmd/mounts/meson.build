@@ -1,4 +1,0 @@
-subdir('table')
-subdir('mounter')
-subdir('release_staging')
-subdir('launcher')

@@ -1,0 +1,95 @@
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <linux/openat2.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "lvmd/transfers/mover/sandbox.hpp"
+#include "lvmd/transfers/mover/task.hpp"
+
+namespace lvmd::transfers::mover {
+
+StepResult<void> check_repository_access(const Task& task) {
+  ASSIGN_OR_RETURN(const auto there, task.restic.open());
+  if (there || !task.job.repository().options().contains("s3.region")) return {};
+  // With a region, restic sends a HEAD request for its config file, and the response does not
+  // reveal a missing bucket. Without one, it first requests the bucket's region, which does.
+  const auto bucket = task.restic.open_without_region();
+  if (bucket) return {};
+  const TransferFailure& failure = bucket.error();
+  // Another failure may be caused by the missing region.
+  if (failure.cancelled || failure.error.reason() == cause::kRepositoryNotFound)
+    return std::unexpected(failure);
+  return {};
+}
+
+StepResult<void> delete_backup(const Task& task) {
+  ASSIGN_OR_RETURN(const auto there, task.restic.open());
+  if (!there) return {};
+  RETURN_IF_ERROR(task.restic.remove_stale_locks());
+  ASSIGN_OR_RETURN(const auto snapshots, task.restic.snapshots_of(task.job.backup_id()));
+  std::vector<std::string> ids;
+  for (const Snapshot& snapshot : snapshots) ids.push_back(snapshot.id);
+  task.record().step("deleting");
+  const ResticCommands& commands = task.restic.commands();
+  // Without a snapshot, prune still removes data that an interrupted backup or deletion left.
+  return task.restic.run({.name = ids.empty() ? "prune" : "forget",
+                          .command = ids.empty() ? commands.prune() : commands.forget(ids)});
+}
+
+namespace {
+
+// `name` has a single component. Returns -1 and sets errno like openat2(2).
+int open_below(int directory, const std::string& name) {
+  open_how how{};
+  how.flags = O_PATH | O_DIRECTORY | O_CLOEXEC;
+  how.resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS;
+  return static_cast<int>(::syscall(SYS_openat2, directory, name.c_str(), &how, sizeof how));
+}
+
+}  // namespace
+
+Result<UniqueFd> open_local_repository(const std::string& path,
+                                       const std::vector<std::string>& roots, bool create) {
+  const auto root = std::ranges::find_if(
+      roots, [&path](const std::string& directory) { return path.starts_with(directory + "/"); });
+  if (root == roots.end())
+    return fail(Code::kInvalidArgument,
+                "repository.location {} is not below any of transfers.local-roots in lvmd.yaml",
+                path);
+  if (create) {
+    // The root belongs to the administrator, so it gets the default mode. open() reports errors.
+    std::error_code ignored;
+    std::filesystem::create_directories(*root, ignored);
+  }
+  UniqueFd directory{::open(root->c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
+  if (!directory) return fail_errno(errno, *root);
+  std::string_view rest = std::string_view{path}.substr(root->size() + 1);
+  while (!rest.empty()) {
+    const std::size_t end = std::min(rest.find('/'), rest.size());
+    const std::string part{rest.substr(0, end)};
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+    if (create && ::mkdirat(directory.get(), part.c_str(), 0700) != 0 && errno != EEXIST)
+      return fail_errno(errno, path);
+    UniqueFd next{open_below(directory.get(), part)};
+    if (!next && (errno == ELOOP || errno == EXDEV))
+      return fail(Code::kFailedPrecondition,
+                  "repository.location {}: \"{}\" is a symbolic link, and lvmd does not follow it",
+                  path, part);
+    if (!next) return fail_errno(errno, path);
+    directory = std::move(next);
+  }
+  return directory;
+}
+
+}  // namespace lvmd::transfers::mover

@@ -1,4 +1,0 @@
-subdir('worker')
-subdir('observer')
-subdir('service')
-subdir('launcher')

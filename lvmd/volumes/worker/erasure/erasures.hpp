@@ -1,0 +1,102 @@
+// Erases the data of removed volumes in the background (P-ERASE). Until then, such a volume remains
+// as an LV with a reserved name. An lvmd-eraser process zeroes or discards one LV at a time, thin
+// LVs first and then the oldest. The worker runs the necessary LVM commands between requests.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/base/process.hpp"
+#include "lvmd/model/device_class.hpp"
+#include "lvmd/volumes/worker/erasure/reclaim.hpp"
+#include "lvmd/volumes/worker/execution/event_sink.hpp"
+
+namespace lvmd::volumes::worker {
+
+// Not thread-safe. The references must outlive the object.
+class Erasures {
+ public:
+  // Removes an erased LV, and updates the VgState argument to the volume group after the removal.
+  using Remover = std::function<Status(const model::LogicalVolume&, model::VgState&)>;
+
+  Erasures(const model::ClassCatalog& catalog, const IntentLog& intents, GroupReader& group,
+           LvmExecutor& executor, WorkerEventSink& events, Remover remover)
+      : catalog_(catalog),
+        directory_(intents.erasures()),
+        group_(group),
+        executor_(executor),
+        events_(events),
+        remover_(std::move(remover)),
+        reclaimer_(intents, group, executor) {}
+
+  // Returns the time until step() is due, or nullopt if there is nothing to do.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
+  // Advances the erasure without waiting for the eraser. Returns true if the volume group changed.
+  [[nodiscard]] bool step();
+  // Makes the next step() read the volume group.
+  void wake() { examine_at_ = std::chrono::steady_clock::now(); }
+
+  // Calls Reclaimer::reclaim_removed() and schedules a step if there is something to erase. Call it
+  // before each change and after a removal.
+  [[nodiscard]] Status reclaim_and_schedule(model::VgState& state);
+
+ private:
+  using TimePoint = std::chrono::steady_clock::time_point;
+  struct Running {
+    model::LogicalVolume lv;
+    std::uint32_t rate_mib;
+    model::Bytes resumed_at;
+    Process process;
+  };
+  struct RetryState {
+    std::string message;
+    std::chrono::seconds delay{0};
+    TimePoint retry_at;
+  };
+
+  [[nodiscard]] bool has_work(const model::VolumeGroup& group) const;
+  [[nodiscard]] std::filesystem::path checkpoint_of(const model::LogicalVolume& lv) const;
+  [[nodiscard]] bool is_erased(const model::LogicalVolume& lv) const;
+  [[nodiscard]] std::uint32_t rate_of(const model::LogicalVolume& lv) const;
+
+  // `subject` names what is being erased: the path of an LV, or a phrase such as "freed extents".
+  [[nodiscard]] bool may_try(const std::string& subject) const;
+  // Schedules a retry if `outcome` is an error. Returns true if it is a success.
+  bool record_result(const std::string& subject, const Status& outcome);
+
+  void watch_eraser();
+  // Reads the volume group and advances the work. Returns true if the volume group changed.
+  [[nodiscard]] bool examine();
+  void advance(model::VgState& state);
+  void start_next(model::VgState& state);
+  void update_queue(const model::VolumeGroup& group);
+  [[nodiscard]] Status start(const model::LogicalVolume& lv, model::VgState& state);
+  void report();
+
+  const model::ClassCatalog& catalog_;
+  std::filesystem::path directory_;
+  GroupReader& group_;
+  LvmExecutor& executor_;
+  WorkerEventSink& events_;
+  Remover remover_;
+  Reclaimer reclaimer_;
+  // The next three fields reflect the volume group as it was last read.
+  bool busy_ = false;
+  std::vector<model::LogicalVolume> queue_;
+  std::optional<model::Bytes> free_space_to_erase_;
+  std::optional<Running> running_;
+  std::map<std::string, RetryState> retries_;
+  std::optional<TimePoint> examine_at_;
+  TimePoint watch_at_;
+  TimePoint log_at_;
+  std::string reported_;
+};
+
+}  // namespace lvmd::volumes::worker

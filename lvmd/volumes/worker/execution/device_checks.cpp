@@ -1,0 +1,76 @@
+#include "lvmd/volumes/worker/execution/device_checks.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <chrono>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "lib/base/reason.hpp"
+#include "lvmd/filesystem/content/signatures.hpp"
+#include "lvmd/filesystem/mount_table/users.hpp"
+#include "lvmd/lvm/devmapper/device_mapper.hpp"
+#include "lvmd/model/ownership.hpp"
+#include "lvmd/volumes/worker/execution/volume_node.hpp"
+
+namespace lvmd::volumes::worker {
+namespace {
+
+using std::chrono_literals::operator""ms;
+using std::chrono_literals::operator""s;
+
+// udev opens a volume briefly after each change. A volume that stays open for longer is in use.
+constexpr auto kCloseTimeout = 1s;
+constexpr auto kInterval = 50ms;
+
+Failure in_use(const model::LogicalVolume& lv, const std::vector<std::string>& users,
+               const model::DeviceState& device) {
+  return fail(Code::kFailedPrecondition, "logical volume {} is in use{}: its open count is {}",
+              lv.name, users.empty() ? "" : fmt::format(" ({})", fmt::join(users, ", ")),
+              device.open_count)
+      .because(reason::kVolumeInUse)
+      .with(key::kHolder, users.empty() ? "" : users.front());
+}
+
+}  // namespace
+
+Status check_unused(std::string_view vg_id, const model::LogicalVolume& lv) {
+  devmapper::DeviceMapper device_mapper;
+  const auto deadline = std::chrono::steady_clock::now() + kCloseTimeout;
+  for (;;) {
+    ASSIGN_OR_RETURN(const auto device, device_mapper.device(vg_id, lv.id));
+    if (!device) return {};
+    const model::DeviceState& now = *device;
+    if (now.open_count == 0) {
+      ASSIGN_OR_RETURN(const auto mounted,
+                       filesystem::describe_device_node_mounts(now.major, now.minor));
+      if (mounted.empty()) return {};
+      return in_use(lv, mounted, now);
+    }
+    const auto users =
+        filesystem::describe_device_uses(now.major, now.minor).value_or(std::vector<std::string>{});
+    if (!users.empty() || std::chrono::steady_clock::now() > deadline)
+      return in_use(lv, users, now);
+    std::this_thread::sleep_for(kInterval);
+  }
+}
+
+Status check_blank(const model::LogicalVolume& lv) {
+  if (!lv.is_active())
+    return fail(Code::kFailedPrecondition,
+                "volume {} is not active: activate it with `lvchange -ay {}`", lv.name, lv.path)
+        .because(reason::kVolumeInactive);
+  if (model::content_of(lv).was_used())
+    return fail(Code::kFailedPrecondition,
+                "volume {} is not blank: its tags show that it has been used", lv.name)
+        .because(reason::kVolumeNotBlank);
+  ASSIGN_OR_RETURN(const auto node, kernel_node(*lv.device));
+  ASSIGN_OR_RETURN(const auto found, filesystem::find_not_blank_reason(node));
+  if (!found) return {};
+  return fail(Code::kFailedPrecondition, "volume {} is not blank: {}", lv.name, found->reason)
+      .because(reason::kVolumeNotBlank);
+}
+
+}  // namespace lvmd::volumes::worker

@@ -1,0 +1,302 @@
+#include "lvmd/volumes/worker/plan/plan.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <ranges>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "lib/base/reason.hpp"
+#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/layout.hpp"
+#include "lvmd/model/lvcreate_arguments.hpp"
+#include "lvmd/model/membership.hpp"
+#include "lvmd/model/names.hpp"
+#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/request_rules.hpp"
+#include "lvmd/volumes/worker/plan/checks.hpp"
+#include "lvmd/volumes/worker/plan/commands.hpp"
+#include "lvmd/volumes/worker/plan/removal.hpp"
+
+namespace lvmd::volumes::worker {
+namespace {
+
+// The tags that the configured arguments add. A repeated request must accept them on the volume.
+std::vector<std::string> tags_of(std::span<const std::string> arguments) {
+  std::vector<std::string> tags;
+  for (const model::LvcreateArgument& argument : model::parse_lvcreate_arguments(arguments))
+    if (argument.option == "addtag") tags.emplace_back(argument.value);
+  return tags;
+}
+
+Status check_mutable_tags(std::span<const std::string> mutable_tags) {
+  for (const std::string& tag : mutable_tags) RETURN_IF_ERROR(model::check_mutable_tag(tag));
+  return {};
+}
+
+Intent intent_of(Intent::Kind kind, const model::VolumeGroup& group, const std::string& name,
+                 const model::LogicalVolume* lv, const model::Ownership& ownership) {
+  return {.kind = kind,
+          .volume = name,
+          .vg_id = group.id,
+          .seqno = group.seqno,
+          .lv_id = lv == nullptr ? "" : lv->id,
+          .ownership = ownership};
+}
+
+// Refuses a plan with a command that LVM cannot parse, before any command runs.
+Result<Plan> checked(Plan plan) {
+  for (const lvm::LvmCommand& command : plan.commands) RETURN_IF_ERROR(command.line());
+  return plan;
+}
+
+}  // namespace
+
+Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
+                         const CreateRequest& request) {
+  ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, request.device_class));
+  const model::DeviceClass& device_class = *found;
+  RETURN_IF_ERROR(model::check_new_lv_name("name", request.name, group.name));
+  ASSIGN_OR_RETURN(auto tags, model::distinct_tags(request.tags));
+  RETURN_IF_ERROR(check_mutable_tags(request.mutable_tags));
+  RETURN_IF_ERROR(model::check_option_class(catalog, request.option_class));
+  const auto requested = static_cast<std::int64_t>(request.size.value);
+  RETURN_IF_ERROR(model::check_create_size(device_class, requested));
+  RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
+
+  const model::OptionClass* const option_class =
+      request.option_class.empty() ? nullptr : catalog.find_option_class(request.option_class);
+  const std::vector<std::string> arguments = model::lvcreate_arguments(device_class, option_class);
+  const model::Layout layout =
+      device_class.is_thin() ? model::Layout{} : model::layout_of(arguments);
+  const model::Extents extents =
+      model::round_up_to_extents(request.size, group.extent_size, layout.stripes);
+  const model::Bytes size = model::to_bytes(extents, group.extent_size);
+  const VolumeSpec spec{.device_class = device_class,
+                        .ownership = {.device_class = device_class.name,
+                                      .size = size,
+                                      .option_class = request.option_class},
+                        .caller_tags = std::move(tags),
+                        .configured_tags = tags_of(arguments),
+                        .mutable_tags = request.mutable_tags};
+  if (const model::LogicalVolume* const existing = group.find(request.name)) {
+    RETURN_IF_ERROR(check_identical(*existing, spec));
+    return Plan{};
+  }
+
+  // Free space is known only within bounds. If the size lies between them, LVM decides.
+  const Status certain = check_space(group, device_class, option_class, size);
+  if (!certain && !check_expansion(group, device_class, layout, size))
+    return std::unexpected(certain.error());
+  RETURN_IF_ERROR(model::check_metadata_space(group, model::min_metadata_bytes(spec.caller_tags)));
+  const NewVolume volume{.name = request.name,
+                         .size = size,
+                         .extents = extents,
+                         .arguments = arguments,
+                         .udev_sync = needs_udev_sync(group, device_class, option_class)};
+  Plan plan{
+      .commands = {create_command(spec, volume)},
+      .intent = intent_of(Intent::Kind::kCreate, group, request.name, nullptr, spec.ownership),
+      .metadata_increase = model::max_metadata_bytes(spec.caller_tags, layout.areas())};
+  if (!arguments.empty())
+    plan.min_size_dry_run = min_size_create_dry_run(spec, volume, group.extent_size);
+  if (!certain) plan.no_space = certain.error();
+  return checked(std::move(plan));
+}
+
+Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
+                           const SnapshotRequest& request) {
+  ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, request.device_class));
+  const model::DeviceClass& device_class = *found;
+  RETURN_IF_ERROR(model::check_snapshot_class(device_class));
+  RETURN_IF_ERROR(model::check_new_lv_name("name", request.name, group.name));
+  ASSIGN_OR_RETURN(auto tags, model::distinct_tags(request.tags));
+  RETURN_IF_ERROR(check_mutable_tags(request.mutable_tags));
+  RETURN_IF_ERROR(model::check_lv_name("source_volume", request.source));
+  RETURN_IF_ERROR(model::check_access_type(request.access_type));
+  RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
+
+  const model::Bytes requested = model::to_bytes(
+      model::round_up_to_extents(request.size, group.extent_size, 1), group.extent_size);
+  VolumeSpec spec{.device_class = device_class,
+                  .ownership = {.device_class = device_class.name,
+                                .size = requested,
+                                .source = request.source,
+                                .access_type = request.access_type},
+                  .caller_tags = std::move(tags),
+                  .mutable_tags = request.mutable_tags};
+  if (const model::LogicalVolume* const existing = group.find(request.name)) {
+    RETURN_IF_ERROR(check_identical(*existing, spec));
+    return Plan{};
+  }
+
+  const model::LogicalVolume* const source = group.find(request.source);
+  if (source == nullptr || !source->is_visible())
+    return fail(Code::kNotFound, "source logical volume {} is not found", request.source)
+        .because(reason::kSourceNotFound)
+        .about("source_volume", request.source);
+  if (source->role != model::LvRole::kThin)
+    return fail(Code::kUnimplemented,
+                "snapshot can be created for only thin volumes: source_volume {} is {}",
+                request.source, model::kind_of(*source))
+        .because(reason::kSourceNotThin)
+        .about("source_volume", request.source);
+  if (source->pool != device_class.thin_pool->name)
+    return fail(Code::kFailedPrecondition,
+                "source_volume {} is in pool {}, device class {} uses pool {}", request.source,
+                source->pool, device_class.name, device_class.thin_pool->name)
+        .because(reason::kSourceInOtherPool)
+        .with(key::kPool, source->pool);
+  RETURN_IF_ERROR(model::check_restored("source_volume", *source));
+  for (std::string& tag : model::content_tags(model::content_of(*source)))
+    spec.mutable_tags.push_back(std::move(tag));
+  if (request.size.value != 0 && request.size < source->size)
+    return fail(Code::kOutOfRange,
+                "size_bytes {} is less than the size of source_volume {}, {} bytes",
+                request.size.value, request.source, source->size.value)
+        .because(reason::kSmallerThanSource)
+        .with(key::kField, "size_bytes")
+        .with(key::kRequested, request.size.value)
+        .with(key::kExisting, source->size.value);
+  const model::Bytes size = std::max(requested, source->size);
+  spec.ownership.size = size;
+  RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
+  RETURN_IF_ERROR(model::check_metadata_space(group, model::min_metadata_bytes(spec.caller_tags)));
+
+  Plan plan{
+      .commands = {},
+      .intent = intent_of(Intent::Kind::kSnapshot, group, request.name, nullptr, spec.ownership),
+      .metadata_increase = model::max_metadata_bytes(spec.caller_tags, 1)};
+  const bool udev_sync = needs_udev_sync(group, *source);
+  plan.commands.push_back(snapshot_command(spec, request.name, udev_sync));
+  if (size > source->size)
+    plan.commands.push_back(resize_command(group.name, request.name,
+                                           {size.value / group.extent_size.value}, udev_sync));
+  return checked(std::move(plan));
+}
+
+Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
+                         const ResizeRequest& request) {
+  ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, request.device_class));
+  const model::DeviceClass& device_class = *found;
+  RETURN_IF_ERROR(model::check_lv_name("name", request.name));
+  RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
+  const model::LogicalVolume* const lv = group.find(request.name);
+  if (lv == nullptr || !model::is_volume_of(*lv, device_class))
+    return fail(Code::kNotFound, "logical volume {} is not found in device class {}", request.name,
+                device_class.name)
+        .because(reason::kVolumeNotFound);
+  if (request.size <= lv->size) return Plan{};
+
+  // Use the volume's own layout, because the class may now have a different one for new volumes.
+  const model::Layout layout = device_class.is_thin() ? model::Layout{} : model::layout_of(*lv);
+  const model::Extents extents =
+      model::round_up_to_extents(request.size, group.extent_size, layout.stripes);
+  const model::Bytes increase =
+      model::minus_floor_zero(model::to_bytes(extents, group.extent_size), lv->size);
+  RETURN_IF_ERROR(check_expansion(group, device_class, layout, increase));
+
+  Plan plan{
+      .commands = {resize_command(group.name, request.name, extents, needs_udev_sync(group, *lv))},
+      .intent = intent_of(Intent::Kind::kResize, group, request.name, lv, {}),
+      .metadata_increase = model::max_metadata_bytes({}, layout.areas())};
+  if (!device_class.is_thin())
+    plan.min_size_dry_run = min_size_resize_dry_run(group.name, request.name);
+  return checked(std::move(plan));
+}
+
+Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
+                         const RemoveRequest& request) {
+  ASSIGN_OR_RETURN(const auto found,
+                   find_volume(group, catalog, request.device_class, request.name));
+  const model::LogicalVolume* const lv = found;
+  RETURN_IF_ERROR(check_no_dependents(group, *lv));
+  return checked(
+      plan_remove_unchecked(group, *lv, catalog.find_device_class(request.device_class)->erase));
+}
+
+Plan plan_remove_unchecked(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                           model::Erase erase) {
+  Plan plan{.commands = removal_commands(group, lv, erase),
+            .intent = intent_of(Intent::Kind::kRemove, group, lv.name, &lv, {})};
+  plan.intent.erase = erase;
+  return plan;
+}
+
+namespace {
+
+bool contains(std::span<const std::string> tags, std::string_view tag) {
+  return std::ranges::find(tags, tag) != tags.end();
+}
+
+Status check_request(const TagsRequest& request) {
+  for (const auto* const tags : {&request.add, &request.remove})
+    for (const std::string& tag : *tags) RETURN_IF_ERROR(model::check_mutable_tag(tag));
+  for (const std::string& tag : request.add)
+    if (contains(request.remove, tag))
+      return fail(Code::kInvalidArgument,
+                  "tag \"{}\" is both in the tags to add and in the tags to remove", tag);
+  for (const std::string& key : request.replace)
+    RETURN_IF_ERROR(
+        model::check_mutable_tag(fmt::format("{}{}=value", model::kPrivateTagPrefix, key)));
+  return {};
+}
+
+std::string_view value_of(std::string_view tag) { return tag.substr(tag.find('=') + 1); }
+
+// A key has at most one value.
+Status check_single(const std::string& volume, std::span<const std::string> tags,
+                    const std::string& added) {
+  const std::string_view key = model::private_key(added);
+  for (const std::string& tag : tags)
+    if (tag != added && model::private_key(tag) == key)
+      return fail(Code::kFailedPrecondition,
+                  "volume {} has the tag {}={} and cannot have {}={} too", volume, key,
+                  value_of(tag), key, value_of(added))
+          .because(reason::kMarkDiffers)
+          .about(key, value_of(added))
+          .with(key::kExisting, value_of(tag));
+  return {};
+}
+
+}  // namespace
+
+Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
+                       const TagsRequest& request) {
+  ASSIGN_OR_RETURN(const auto found,
+                   request.device_class.empty()
+                       ? find_volume(group, request.name)
+                       : find_volume(group, catalog, request.device_class, request.name));
+  const model::LogicalVolume& lv = *found;
+  RETURN_IF_ERROR(check_request(request));
+  std::vector<std::string> removed;
+  std::vector<std::string> after;
+  for (const std::string& tag : lv.tags) {
+    const bool replaced =
+        contains(request.replace, model::private_key(tag)) && !contains(request.add, tag);
+    (replaced || contains(request.remove, tag) ? removed : after).push_back(tag);
+  }
+  std::vector<std::string> added;
+  for (const std::string& tag : request.add) {
+    if (contains(after, tag)) continue;
+    RETURN_IF_ERROR(check_single(lv.name, after, tag));
+    added.push_back(tag);
+    after.push_back(tag);
+  }
+  if (added.empty() && removed.empty()) return Plan{};
+  RETURN_IF_ERROR(model::check_complete(group));
+  lvm::LvmCommand command = tags_command(group.name, lv.name, added, removed);
+  RETURN_IF_ERROR(command.line());
+  Plan plan{.commands = {std::move(command)}};
+  plan.intent.volume = lv.name;
+  plan.only_if_blank = request.only_if_blank && !added.empty();
+  plan.single_commit = true;
+  plan.metadata_increase = model::min_metadata_bytes(added);
+  return plan;
+}
+
+}  // namespace lvmd::volumes::worker

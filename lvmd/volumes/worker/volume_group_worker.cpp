@@ -1,0 +1,379 @@
+#include "lvmd/volumes/worker/volume_group_worker.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <type_traits>
+#include <utility>
+
+#include "lib/base/failpoint.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/volumes/worker/execution/device_checks.hpp"
+#include "lvmd/volumes/worker/execution/event_sink.hpp"
+#include "lvmd/volumes/worker/execution/kernel_state.hpp"
+#include "lvmd/volumes/worker/execution/new_volume.hpp"
+#include "lvmd/volumes/worker/execution/volume_node.hpp"
+#include "lvmd/volumes/worker/plan/checks.hpp"
+#include "lvmd/volumes/worker/plan/commands.hpp"
+#include "lvmd/volumes/worker/plan/removal.hpp"
+
+namespace lvmd::volumes::worker {
+namespace {
+
+using std::chrono_literals::operator""ms;
+
+ChangeOutcome failed(Error error, model::VgState state) {
+  if (error.code == Code::kResourceExhausted && state.group)
+    if (const model::Bytes size = model::pending_erasure_size(*state.group); size.value != 0)
+      error.message +=
+          fmt::format(". {} bytes are being erased and will be free later", size.value);
+  return {.volume = std::unexpected(std::move(error)), .state = std::move(state)};
+}
+
+// Returns nullptr if the volume does not exist.
+Result<const model::LogicalVolume*> find(const model::VgState& state, std::string_view volume) {
+  if (!state.group) return std::unexpected(state.group.error());
+  return state.group->find(volume);
+}
+
+std::string_view source_of(const SnapshotRequest& request) { return request.source; }
+template <typename Request>
+std::string_view source_of(const Request& /*request*/) {
+  return {};
+}
+
+std::string_view pool_of(const model::ClassCatalog& catalog, std::string_view name) {
+  for (const model::DeviceClass& device_class : catalog.device_classes)
+    if (device_class.name == name && device_class.thin_pool) return device_class.thin_pool->name;
+  return {};
+}
+
+}  // namespace
+
+VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEventSink& events)
+    : volume_group_(std::move(setup.volume_group)),
+      catalog_(std::move(setup.catalog)),
+      events_(events),
+      uevents_(std::move(setup.uevents)),
+      group_(volume_group_, std::move(setup.lvm), std::move(setup.lvm_path), events),
+      udev_backlog_([this] { return drain_uevents(); }),
+      executor_(volume_group_, lvm, events, group_, scans_, udev_backlog_),
+      intents_(std::move(setup.intents)),
+      recovery_(catalog_, intents_, group_, executor_, events),
+      repair_(volume_group_, std::move(setup.activated), executor_, recovery_),
+      erasures_(catalog_, intents_, group_, executor_, events,
+                std::bind_front(&VolumeGroupWorker::remove_erased, this)) {}
+
+std::optional<std::chrono::milliseconds> VolumeGroupWorker::due() const {
+  std::optional<std::chrono::milliseconds> first;
+  for (const auto& due : {recovery_.due(), scans_.due(), repair_.due(), erasures_.due()})
+    if (due && (!first || *due < *first)) first = due;
+  return first;
+}
+
+bool VolumeGroupWorker::work() {
+  if (recovery_.due() == 0ms) {
+    recover();
+    return true;
+  }
+  if (scans_.due() == 0ms) {
+    scans_.work();
+    return false;
+  }
+  if (erasures_.due() == 0ms && repair_.due() != 0ms) return erasures_.step();
+  return repair_.step(group_);
+}
+
+devmapper::BlockEvents VolumeGroupWorker::drain_uevents() {
+  auto received = uevents_.drain();
+  if (received) return *std::move(received);
+  log::warning(fmt::format("{}: uevents may be lost, so lvmd waits until udev is idle",
+                           received.error().message),
+               {{log::kVg, volume_group_}});
+  return {.events = {}, .lost = true};
+}
+
+void VolumeGroupWorker::wake() {
+  recovery_.wake();
+  erasures_.wake();
+  repair_.wake();
+}
+
+void VolumeGroupWorker::recover() {
+  recovery_.run();
+  erasures_.wake();
+  repair_.wake();
+}
+
+Status VolumeGroupWorker::check_recovered(std::string_view volume) const {
+  const auto failure = recovery_.failures().find(volume);
+  if (failure == recovery_.failures().end()) return {};
+  return fail(Code::kUnavailable, "logical volume {} has an incomplete change: {}", volume,
+              failure->second);
+}
+
+ChangeOutcome VolumeGroupWorker::create(const CreateRequest& request, model::Caller caller) {
+  return change(&plan_create, request, caller);
+}
+
+ChangeOutcome VolumeGroupWorker::snapshot(const SnapshotRequest& request, model::Caller caller) {
+  return change(&plan_snapshot, request, caller);
+}
+
+ChangeOutcome VolumeGroupWorker::resize(const ResizeRequest& request, model::Caller caller) {
+  return change(&plan_resize, request, caller);
+}
+
+ChangeOutcome VolumeGroupWorker::remove(const RemoveRequest& request, model::Caller caller) {
+  return change(&plan_remove, request, caller);
+}
+
+ChangeOutcome VolumeGroupWorker::change_tags(const TagsRequest& request, model::Caller caller) {
+  return change(&plan_tags, request, caller);
+}
+
+template <typename Request>
+ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request& request,
+                                        model::Caller caller) {
+  limit_backlog(request.name, executor_);
+  if (!recovery_.is_done()) recover();
+  model::VgState state = group_.read();
+  const Status reclaimed = state.group ? erasures_.reclaim_and_schedule(state) : Status{};
+  if (!state.group) {
+    Error why = state.group.error();
+    return failed(std::move(why), std::move(state));
+  }
+  if (auto permitted = check_caller(caller, *state.group, request.name, source_of(request));
+      !permitted)
+    return failed(permitted.error(), std::move(state));
+  // A removal or another expansion supersedes an incomplete expansion.
+  const auto& open = intents_.open_intents();
+  const auto earlier = open.find(request.name);
+  const bool supersedes =
+      (std::is_same_v<Request, RemoveRequest> || std::is_same_v<Request, ResizeRequest>) &&
+      earlier != open.end() && earlier->second && earlier->second->kind == Intent::Kind::kResize;
+  for (const std::string_view volume :
+       {supersedes ? std::string_view{} : request.name, source_of(request),
+        pool_of(catalog_, request.device_class)})
+    if (auto recovered = check_recovered(volume); !recovered)
+      return failed(recovered.error(), std::move(state));
+  const auto plan = planner(*state.group, catalog_, request);
+  if (!plan) return failed(plan.error(), std::move(state));
+  if ((std::is_same_v<Request, CreateRequest> || std::is_same_v<Request, ResizeRequest>) &&
+      !reclaimed && !plan->commands.empty() && pool_of(catalog_, request.device_class).empty())
+    return failed(reclaimed.error(), std::move(state));
+  Status done;
+  if (!plan->commands.empty())
+    done = plan->single_commit ? commit(*plan, state) : execute_plan(*plan, state);
+  else if (!std::is_same_v<Request, TagsRequest>)
+    done = sync_device_size(request.name, state);
+  // A failure does not undo the removal: the next step of the erasures reports and retries it.
+  if (plan->intent.erase != model::Erase::kNone && state.group)
+    static_cast<void>(erasures_.reclaim_and_schedule(state));
+  if (!done) return failed(done.error(), std::move(state));
+  if (supersedes) recover();
+  const auto lv = find(state, request.name);
+  if (!lv) return failed(lv.error(), std::move(state));
+  std::optional<model::LogicalVolume> volume;
+  if (*lv != nullptr) volume = **lv;
+  return {.volume = std::move(volume), .state = std::move(state)};
+}
+
+Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) {
+  const Intent& intent = plan.intent;
+  std::optional<model::LogicalVolume> before;
+  if (const model::LogicalVolume* const lv = state.group->find(intent.volume)) before = *lv;
+  if (intent.kind == Intent::Kind::kRemove) {
+    RETURN_IF_ERROR(check_unused(state.group->id, *before));
+    RETURN_IF_ERROR(prepare_removal(intents_, *state.group, *before, intent.erase));
+  }
+  RETURN_IF_ERROR(begin(intent));
+  failpoint("worker.begun");
+  Status done;
+  if (intent.kind == Intent::Kind::kRemove) {
+    done = execute_removal(plan, *before, state);
+  } else {
+    for (const lvm::LvmCommand& command : plan.commands)
+      if (done) {
+        done = executor_.run(command);
+        failpoint("worker.ran");
+      }
+    if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
+    state = group_.read();
+    if (done) done = finish(intent, before, state);
+  }
+  // The lvm program may have died during the change.
+  if (!done) recovery_.resume();
+  failpoint("worker.finished");
+  if (done) {
+    done = end(intent);
+  } else {
+    done = std::unexpected(recover_from(std::move(done.error()), intent, state));
+    state = group_.read();
+  }
+  failpoint("worker.ended");
+  return done;
+}
+
+Status VolumeGroupWorker::sync_device_size(const std::string& volume, model::VgState& state) {
+  const model::LogicalVolume* const lv = state.group->find(volume);
+  if (lv == nullptr || check_device_size(*lv)) return {};
+  const Intent intent{.kind = Intent::Kind::kResize,
+                      .volume = volume,
+                      .vg_id = state.group->id,
+                      .seqno = state.group->seqno,
+                      .lv_id = lv->id,
+                      .ownership = {}};
+  RETURN_IF_ERROR(begin(intent));
+  recover();
+  state = group_.read();
+  return check_recovered(volume);
+}
+
+Status VolumeGroupWorker::commit(const Plan& plan, model::VgState& state) {
+  if (plan.only_if_blank) {
+    const auto probing = executor_.report_step("blkid", plan.intent.volume, kProbeTimeout);
+    RETURN_IF_ERROR(check_blank(*state.group->find(plan.intent.volume)));
+  }
+  failpoint("worker.marking");
+  Status done;
+  for (const lvm::LvmCommand& command : plan.commands)
+    if (done) done = executor_.run(command);
+  if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
+  failpoint("worker.marked");
+  state = group_.read();
+  return done;
+}
+
+Status VolumeGroupWorker::execute_removal(const Plan& plan, const model::LogicalVolume& lv,
+                                          model::VgState& state) {
+  // Another process may remove volumes while it holds LVM's lock. These must not count as lost.
+  model::VolumeGroup before = *state.group;
+  const auto read_again = [&] {
+    if (auto now = group_.read(); now.group) before = *std::move(now.group);
+  };
+  Status done;
+  for (const lvm::LvmCommand& command : plan.commands)
+    if (done) {
+      done = executor_.run(command, read_again);
+      failpoint("worker.ran");
+    }
+  state = group_.read();
+  // lvremove deactivates the volume before its commit, which can fail.
+  if (const auto left = find(state, lv.name);
+      lv.is_active() && left && *left && !(*left)->is_active()) {
+    if (const auto active = executor_.run(activate_command(executor_.path(lv.name))); !active)
+      log::warning(
+          fmt::format("{} was not removed and is not active: {}. Run `lvchange -ay {}`",
+                      executor_.path(lv.name), active.error().message, executor_.path(lv.name)),
+          {{log::kVg, volume_group_}, {log::kLv, lv.name}});
+    state = group_.read();
+  }
+  if (!state.group) return done ? std::unexpected(state.group.error()) : done;
+  // Only the state shows whether the volume exists: a command may fail after its commit.
+  if (const model::LogicalVolume* const left = state.group->find(lv.name)) {
+    if (!done) return done;
+    RETURN_IF_ERROR(check_no_dependents(*state.group, *left));
+    return fail(Code::kInternal, "{} still exists after lvremove", lv.path);
+  }
+  remove_links(lv, executor_);
+  RETURN_IF_ERROR(check_no_volume_lost(before, *state.group, lv));
+  return done ? check_kernel(*state.group, lv) : done;
+}
+
+Status VolumeGroupWorker::remove_erased(const model::LogicalVolume& lv, model::VgState& state) {
+  if (state.group->find(lv.name) == nullptr) return {};
+  RETURN_IF_ERROR(check_recovered(lv.pool));
+  return execute_plan(plan_remove_unchecked(*state.group, lv, model::Erase::kNone), state);
+}
+
+Status VolumeGroupWorker::finish(const Intent& intent,
+                                 const std::optional<model::LogicalVolume>& before,
+                                 const model::VgState& after) {
+  ASSIGN_OR_RETURN(const auto lv, find(after, intent.volume));
+  if (lv == nullptr)
+    return fail(Code::kInternal, "{} does not exist after the {} operation",
+                executor_.path(intent.volume), to_string(intent.kind));
+  RETURN_IF_ERROR(check_kernel(*after.group, before.value_or(*lv)));
+  if (!intent.hides_volume()) return {};
+  if (lv->size < intent.ownership.size)
+    return fail(Code::kInternal, "LVM created {} with {} instead of {} bytes", lv->path,
+                lv->size.value, intent.ownership.size.value);
+  return make_ready(*lv, intent, executor_);
+}
+
+Error VolumeGroupWorker::explain(const model::VolumeGroup& group, const Plan& plan, Error error) {
+  if (error.code != Code::kInternal) return error;
+  // LVM allocates space before it writes metadata, so a test run does not find a full metadata
+  // area.
+  if (const auto fits = model::check_metadata_space(group, plan.metadata_increase); !fits)
+    return fits.error();
+  // If a test run of the command succeeds, the group has the space.
+  const auto is_refused = [&](const lvm::LvmCommand& command) {
+    return !executor_.accepts(lvm::LvmCommand{command}.flag("--test"));
+  };
+  if (plan.no_space && is_refused(plan.commands.front())) return *plan.no_space;
+  if (const model::LogicalVolume* const pool =
+          group.find(pool_of(catalog_, plan.intent.ownership.device_class));
+      pool != nullptr && pool->usage &&
+      std::max(pool->usage->data_percent, pool->usage->metadata_percent) >
+          group_.settings().autoextend_percent) {
+    error.code = Code::kResourceExhausted;
+    error.reason = reason::kPoolAboveMark;
+  }
+  if (plan.min_size_dry_run && is_refused(plan.commands.front()) &&
+      executor_.accepts(*plan.min_size_dry_run)) {
+    error.code = Code::kResourceExhausted;
+    error.reason = reason::kNotEnoughSpace;
+  }
+  return error;
+}
+
+Error VolumeGroupWorker::recover_from(Error cause, Intent intent, const model::VgState& after) {
+  const model::LogicalVolume* const lv = find(after, intent.volume).value_or(nullptr);
+  const bool exists = lv != nullptr && intent.refers_to(*lv);
+  Status recovered;
+  if (intent.hides_volume()) {
+    intent.kind = Intent::Kind::kUndo;
+    if (exists) intent.lv_id = lv->id;
+    recovered = begin(intent);
+  } else if (intent.kind == Intent::Kind::kRemove && exists) {
+    // The caller learns that the volume was not removed, so it must stay.
+    recovered = end(intent);
+  }
+  if (recovered) {
+    recover();
+    recovered = check_recovered(intent.volume);
+  }
+  if (recovered) return cause;
+  if (intent.hides_volume())
+    cause.rollback = "the volume stays hidden: " + recovered.error().message;
+  else
+    cause.message += ". lvmd keeps trying to recover; `lvmd health` shows why the recovery fails";
+  return cause;
+}
+
+Status VolumeGroupWorker::begin(const Intent& intent) {
+  if (auto begun = intents_.begin(intent); !begun)
+    return fail(Code::kUnavailable,
+                "nothing was changed: cannot write the crash recovery record: {}",
+                begun.error().message)
+        .because(reason::kHostDiskUnusable);
+  if (intent.hides_volume()) events_.hidden_changed(intents_.hidden());
+  return {};
+}
+
+Status VolumeGroupWorker::end(const Intent& intent) {
+  if (auto ended = intents_.end(intent.volume); !ended) {
+    Error error = make_error(Code::kInternal, "cannot delete the crash recovery record of {}: {}",
+                             executor_.path(intent.volume), ended.error().message);
+    log::error(error.message, {{log::kVg, volume_group_}, {log::kLv, intent.volume}});
+    return std::unexpected(std::move(error));
+  }
+  return {};
+}
+
+}  // namespace lvmd::volumes::worker

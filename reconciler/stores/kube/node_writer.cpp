@@ -1,0 +1,69 @@
+#include "reconciler/stores/kube/node_writer.hpp"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "lib/kube/json_member.hpp"
+#include "lib/kube/kube_api.hpp"
+
+namespace lvmd::reconciler::kube_store {
+
+Status NodeWriter::publish(const Capacity& capacity) {
+  const std::string path = node_path(node_name_);
+  const StringMap wanted = capacity_annotations(capacity);
+  if (!annotations()) RETURN_IF_ERROR(exchange({.path = path}));
+  // The watch may have reported meanwhile that the Node was deleted.
+  const StringMap found = annotations().value_or(StringMap{});
+  if (found == wanted) return {};
+  return exchange({.method = "PATCH", .path = path, .body = capacity_patch(found, wanted)});
+}
+
+std::string NodeWriter::uid() const {
+  const std::lock_guard lock{mutex_};
+  return node_.uid;
+}
+
+Status NodeWriter::add_listed(const nlohmann::json& object) {
+  listed_ = node_from(object);
+  return {};
+}
+
+Status NodeWriter::put(const nlohmann::json& object) {
+  cache_node(node_from(object));
+  return {};
+}
+
+Status NodeWriter::erase(const nlohmann::json& /*object*/) {
+  cache_node({});
+  return {};
+}
+
+NodeWriter::Node NodeWriter::node_from(const nlohmann::json& object) {
+  return {.uid = string_member(member(object, "metadata"), "uid"),
+          .annotations = capacity_of(object)};
+}
+
+void NodeWriter::cache_node(const Node& node) {
+  const std::lock_guard lock{mutex_};
+  node_ = node;
+}
+
+void NodeWriter::cache_annotations(std::optional<StringMap> annotations) {
+  const std::lock_guard lock{mutex_};
+  node_.annotations = std::move(annotations);
+}
+
+std::optional<StringMap> NodeWriter::annotations() const {
+  const std::lock_guard lock{mutex_};
+  return node_.annotations;
+}
+
+Status NodeWriter::exchange(const HttpRequest& request) {
+  cache_annotations(std::nullopt);
+  ASSIGN_OR_RETURN(const auto body, body_of(http_.send(request)));
+  ASSIGN_OR_RETURN(auto annotations, parse_capacity(body));
+  cache_annotations(std::move(annotations));
+  return {};
+}
+
+}  // namespace lvmd::reconciler::kube_store

@@ -1,4 +1,0 @@
-subdir('record')
-subdir('mover')
-subdir('service')
-subdir('launcher')

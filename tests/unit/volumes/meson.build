@@ -1,3 +1,0 @@
-subdir('worker')
-subdir('observer')
-subdir('service')
