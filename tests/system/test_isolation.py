@@ -129,6 +129,17 @@ class Isolation(unittest.TestCase):
         self.await_health("vg_h", "SERVING", 15)
         self.create_and_remove("hangs")
 
+    def test_a_probe_that_hangs_keeps_no_lock_of_another_group(self) -> None:
+        """[P-STATE-8]: a new worker probes all disks, and its probe outlives it."""
+        kill = "pkill -KILL -o -f 'lvmd-worker.* vg_[n]'"
+        self.node.shell(f"dmsetup suspend --nolockfs slow; {kill}")
+        self.wait(lambda: self.node.call("CreateLV", name="first", device_class="good",
+                                         size_bytes=8 * MIB).code == "OK", 20)
+        probe = self.node.shell("pgrep -n -r D -f 'lvmd-worker.* vg_[n]'")
+        self.assertEqual(self.node.shell(f"ls /proc/{probe}/fd"), "0")
+        self.node.shell(kill)
+        self.wait(lambda: self.node.call("RemoveLV", name="first", device_class="good").code == "OK", 20)
+
     def test_calls_that_already_wait_for_a_disk_that_hangs(self) -> None:
         """[P-STATE-8]"""
         request = {"device_class": "hangs", "size_bytes": 8 * MIB}

@@ -42,6 +42,8 @@ bool is_candidate(const std::filesystem::path& device) {
 // Runs after fork(), so it may only make system calls.
 [[noreturn]] void read_and_exit(const char* path) {
   alignas(kProbeSize) static std::array<char, kProbeSize> buffer;
+  // This process can outlive its parent, so it must not keep the parent's locks and sockets.
+  ::close_range(0, ~0U, 0);
   const int fd = ::open(path, O_RDONLY | O_DIRECT | O_NONBLOCK | O_CLOEXEC);
   if (fd >= 0) static_cast<void>(::pread(fd, buffer.data(), buffer.size(), 0) > 0);
   ::_exit(0);
