@@ -24,7 +24,7 @@ std::optional<Bytes> parse_region_size(std::string_view text) {
     }
   }
   const auto count = parse_number<std::uint32_t>(text);
-  if (!count || *count == 0) return std::nullopt;
+  if (!count || *count == 0 || *count > UINT64_MAX >> shift) return std::nullopt;
   return Bytes{std::uint64_t{*count} << shift};
 }
 

@@ -59,6 +59,7 @@ TEST_CASE("PVs, allocation policy and region size are part of the layout [P-AVAI
   CHECK(layout_of(Arguments{"-Cy"}).policy == "contiguous");
   CHECK(layout_of(Arguments{"-m1", "-R", "512k"}).region_size == Bytes{512U << 10U});
   CHECK(layout_of(Arguments{"-m1", "-R4"}).region_size == Bytes{4U << 20U});
+  CHECK(layout_of(Arguments{"-m1", "-R16777216t"}).region_size != Bytes{0});
 }
 
 TEST_CASE("an unknown argument makes a layout not computable, and keeps the stripes [P-AVAIL-21]",
