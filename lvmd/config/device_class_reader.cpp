@@ -184,7 +184,12 @@ void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
 void read_spare(Mapping& mapping, DeviceClass& device_class) {
   const auto spare = mapping.whole_number("spare-gb", kMaxSpareGib);
   // TopoLVM's default does not limit thin volumes either.
-  if (spare || device_class.is_thin()) device_class.spare = {spare.value_or(0) * model::kGiB};
+  if (spare || device_class.is_thin())
+    device_class.spare = {spare.value_or(0) * model::kGiB};
+  else
+    mapping.advice("spare-gb",
+                   "is not set, so no volume gets the last 10 GiB of the volume group. TopoLVM "
+                   "only leaves them out of the capacity: set it to 0 to use all space, or to 10");
   // TopoLVM's documentation recommends setting spare-gb to the size of the redundant disks.
   const model::Layout layout = model::layout_of(device_class.lvcreate_options);
   if (spare.value_or(0) != 0 && (layout.copies > 1 || layout.parity > 0))

@@ -235,6 +235,7 @@ def test_files_of_topolvm_work(host: CsiNode, keys: str, socket: str) -> None:
     ("lvm-command-prefix: [chroot, /host, lvm]", "remove the key"),
     ("lvm-command-prefix: [/run/current-system/sw/bin/lvm]", "remove the key"),
     ("socket-name: lvmd.sock", "absolute path"),
+    ("  - {name: r, volume-group: vg_x}", "spare-gb: is not set"),
     ('lvcreate-option-classes: [{name: o, options: ["--type raid10"]}]', "separate list item"),
     ("  - {name: r, volume-group: vg_x, spare-gb: 100, lvcreate-options: [--type=raid1]}", "set it to 0"),
 ])

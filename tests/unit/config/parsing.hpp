@@ -16,10 +16,13 @@ inline constexpr std::string_view kOneClass =
     "- name: ssd\n"
     "  volume-group: vg\n";
 
+// Omits the advice about a missing spare-gb, which nearly every short text gets.
 inline ParsedConfig parsed(std::string_view text) {
   auto result = parse_config(text, "lvmd.yaml");
   INFO((result ? "" : result.error().message));
   REQUIRE(result.has_value());
+  std::erase_if(result->warnings,
+                [](const std::string& line) { return line.contains("spare-gb: is not set"); });
   return *std::move(result);
 }
 

@@ -133,13 +133,13 @@ TEST_CASE("all errors are reported together, in the order of the file [P-CFG-2]"
 TEST_CASE("a file is read from its path, which errors and warnings contain", "[config]") {
   const std::string path =
       std::filesystem::temp_directory_path() / fmt::format("lvmd-unit-{}.yaml", ::getpid());
-  std::ofstream{path} << with("socket-nam: x\n");
+  std::ofstream{path} << with("  spare-gb: 0\nsocket-nam: x\n");
   const auto result = load_config(path);
   std::filesystem::remove(path);
   REQUIRE(result.has_value());
   CHECK(result->config.catalog.device_classes.size() == 1);
   CHECK(result->warnings ==
-        Words{path + ":4: socket-nam: unknown key; did you mean \"socket-name\"?"});
+        Words{path + ":5: socket-nam: unknown key; did you mean \"socket-name\"?"});
 }
 
 TEST_CASE("an unreadable file is an error with its name and the reason", "[config]") {

@@ -174,6 +174,14 @@ TEST_CASE("spare-gb is in GiB [P-CFG-18]", "[config]") {
   CHECK(class_of(with_line("spare-gb: 8589934591")).spare == Bytes{9'223'372'035'781'033'984U});
 }
 
+TEST_CASE("a thick class without spare-gb gets advice, also with strict [P-CFG-18]", "[config]") {
+  const auto absent = parse_config(std::string{kOneClass} + "strict: true\n", "lvmd.yaml");
+  REQUIRE(absent);
+  REQUIRE(absent->warnings.size() == 1);
+  CHECK(absent->warnings.front().contains("device-classes[0].spare-gb: is not set"));
+  CHECK(parse_config(with_line("spare-gb: 10"), "lvmd.yaml").value().warnings.empty());
+}
+
 TEST_CASE("spare-gb that is not a number of GiB is rejected [P-CFG-18]", "[config]") {
   const auto [value, reason] = GENERATE(table<std::string, std::string>({
       {"-1", "must not be negative: -1"},

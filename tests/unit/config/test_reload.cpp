@@ -32,7 +32,7 @@ TEST_CASE("a reload applies the classes of the file [P-RELOAD-1]", "[config]") {
   const ScratchDirectory directory;
   const std::string path = directory.write("lvmd.yaml", R"(device-classes:
   - {name: ssd, volume-group: vg0, default: true, spare-gb: 1}
-  - {name: new, volume-group: vg2}
+  - {name: new, volume-group: vg2, spare-gb: 0}
 )");
   const auto reload = reload_config(path, running());
   REQUIRE(reload);
