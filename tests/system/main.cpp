@@ -4,8 +4,11 @@
 #include "tests/system/stage.hpp"
 
 int main(int argc, char** argv) {
-  return lvmd::catch_runner::run_cases(argc, argv, [] {
-    lvmd::system_tests::set_the_stage();
-    return "";
-  });
+  return lvmd::catch_runner::run_cases(
+      argc, argv,
+      [] {
+        lvmd::system_tests::set_the_stage();
+        return "";
+      },
+      lvmd::system_tests::wait_for_workers);
 }

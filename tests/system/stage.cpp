@@ -9,6 +9,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "tests/contract/scratch.hpp"
 #include "tests/system/shell.hpp"
 
 namespace lvmd::system_tests {
@@ -54,6 +55,16 @@ void set_the_stage(const std::string& more) {
   std::ofstream{"/etc/topolvm/lvmd.yaml"} << kStageConfig << more;
   run_or_exit("systemctl enable --now lvmd.socket lvmd.service");
   setenv("LVMD_CONTRACT_SOCKET", kSocket, 1);
+}
+
+void wait_for_workers() {
+  contract::Client client{kSocket};
+  for (const char* const device_class : {"thick", "striped"})
+    // If the worker does not answer, the case that follows reports the error.
+    static_cast<void>(eventually([&] {
+      return client.remove(contract::remove_request(device_class, "no-such-volume")).code !=
+             Code::kUnavailable;
+    }));
 }
 
 // Read here, without a program: cases ask this many times a second, of an emulated processor.

@@ -15,6 +15,10 @@ inline constexpr const char* kReadOnlySocket = "/run/topolvm/lvmd-ro.sock";
 // program, with the reason on stderr, when that can't be done: without it no case says anything.
 void set_the_stage(const std::string& more = {});
 
+// Waits until the workers of the stage's groups answer. A case that restarts lvmd leaves them in
+// their first query of LVM, and on a busy host lvmd refuses changes when that query takes long.
+void wait_for_workers();
+
 // The pids of the processes with this command line below lvmd's directory: "lvmd-server" or
 // "lvmd-worker vg_thick".
 [[nodiscard]] std::vector<int> pids_of(const std::string& process);
