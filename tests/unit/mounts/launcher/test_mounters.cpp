@@ -73,7 +73,9 @@ TEST_CASE("a job goes to a mounter that waits", "[supervisor]") {
       REQUIRE(::waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT) == 0);
     }
     if (reaped) mounters.reap();
-    CHECK(mounters.start(job));
+    // The mounter ends when this socket is closed.
+    const auto control = mounters.start(job);
+    CHECK(control);
     mounters.reap();
     const auto now = children();
     REQUIRE(now.size() == 1);
