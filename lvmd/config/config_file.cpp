@@ -225,6 +225,12 @@ bool is_named_as(const std::string& program, std::string_view name) {
 void read_command_prefix(Mapping& root, Config& config) {
   std::vector<std::string> prefix;
   for (ListItem& item : root.items("lvm-command-prefix")) prefix.push_back(std::move(item.text));
+  for (const std::string& word : prefix)
+    if (is_named_as(word, "chroot") || is_named_as(word, "sudo") || word.contains("nsenter "))
+      root.error(
+          "lvm-command-prefix",
+          fmt::format("{} is not needed, because lvmd runs as root on the host: remove the key",
+                      word));
   // TopoLVM leaves its container with such a command. lvmd runs on the host already.
   const auto nsenter = std::ranges::find_if(
       prefix, [](const std::string& word) { return is_named_as(word, "nsenter"); });
@@ -240,12 +246,6 @@ void read_command_prefix(Mapping& root, Config& config) {
       return;
   }
   if (prefix.empty()) return;
-  for (const std::string& word : prefix)
-    if (is_named_as(word, "chroot") || is_named_as(word, "sudo"))
-      root.error(
-          "lvm-command-prefix",
-          fmt::format("{} is not needed, because lvmd runs as root on the host: remove the key",
-                      word));
   if (prefix.front().empty())
     root.error("lvm-command-prefix", "the first item is empty, but must name a program");
   config.lvm_command_prefix = std::move(prefix);

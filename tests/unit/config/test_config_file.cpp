@@ -38,6 +38,9 @@ TEST_CASE("nsenter is dropped, because lvmd runs on the host [P-CFG-29]", "[conf
             .lvm_command_prefix == std::vector<std::string>{"env", "lvm"});
   CHECK(
       error_of(with("lvm-command-prefix: [env, chroot, /host, lvm]\n")).contains("remove the key"));
+  CHECK(error_of(with(nsenter + ", chroot, /, /sbin/lvm]\n")).contains("remove the key"));
+  CHECK(error_of(with("lvm-command-prefix: [sh, -c, 'exec nsenter -t 1 -m lvm \"$@\"', sh]\n"))
+            .contains("remove the key"));
   CHECK(error_of(with(nsenter + "]\n")).contains("remove the key"));
 }
 
