@@ -31,11 +31,13 @@ for program in %{buildroot}/usr/lib/lvmd/lvmd-* %{buildroot}/usr/sbin/lvmd; do
 done
 
 %pre
-# rpm would replace a file that no package owns without asking.
-unit=/usr/lib/systemd/system/lvmd.service
-if [ $1 = 1 ] && [ -e $unit ] && ! grep -q '^ExecStart=/usr/sbin/lvmd' $unit; then
-  echo "$unit belongs to another program: move it to /etc/systemd/system" >&2
-  exit 1
+# rpm would replace the files of TopoLVM's lvmd without asking. Those of `meson install` may go.
+if [ $1 = 1 ] && [ ! -e /usr/lib/lvmd/lvmd-server ]; then
+  for file in /usr/lib/systemd/system/lvmd.service /usr/sbin/lvmd; do
+    [ -e $file ] || continue
+    echo "$file belongs to another program: move its unit to /etc/systemd/system, and its binary to /opt/sbin" >&2
+    exit 1
+  done
 fi
 
 %post

@@ -132,6 +132,19 @@ def test_an_installation_starts_nothing_and_leaves_topolvm_alone(vm: Machine) ->
         assert vm.run(f"systemctl is-active {_UNITS}").output.split().count("active") == 1
 
 
+@pytest.mark.parametrize("path", ["/usr/sbin/lvmd", "/usr/lib/systemd/system/lvmd.service"])
+def test_no_package_replaces_a_file_of_topolvm(vm: Machine, share: Path, path: str) -> None:
+    """The VM has no rpm, so it runs the RPM's script as rpm would."""
+    vm.write_file(path, b"of TopoLVM")
+    script = subprocess.run(["rpm", "-qp", "--queryformat=%{PREIN}", *share.glob("*.rpm")],
+                            check=True, capture_output=True).stdout
+    for refused in (vm.run("dpkg --unpack /mnt/lvmd_*.deb", timeout=600), vm.run("sh -s 1", data=script)):
+        assert refused.exit_code != 0 and "belongs to another program" in refused.output
+    assert shell(vm, f"cat {path}") == "of TopoLVM"
+    shell(vm, f"rm {path}")
+    vm.run("sh -s 1", data=script, check=True)
+
+
 def test_the_reconciler_creates_the_volume_of_a_manifest(vm: Machine) -> None:
     skip_initramfs(vm)
     shell(vm, "apt install ./lvmd*.deb")
