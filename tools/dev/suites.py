@@ -124,7 +124,7 @@ LONG = Suite("long", (
     Part("long-external", program=_EXTERNAL, minutes=20, groups=_VM),
     Part("long-node", ("tools/testbed/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
          needs=_STORES),
-    Part("long-setups", ("tests/system/long_setups.py",), 60, _VM),
+    Part("long-setups", ("tests/system/long_setups*.py",), 60, _VM),
     Part("long-guides", ("tests/system/long_guides.py",), 60, _VM),
     Part("long-lvmctl", ("tests/system/long_lvmctl*.py",), 45, (*_VM, "shells"), needs=_STORES),
     Part("long-packages", ("tests/system/long_packages.py",), 240, ("vm", "e2e", "package"),

@@ -31,4 +31,14 @@ Status bind(int from, int to, const filesystem::BindAttributes& attributes) {
   return {};
 }
 
+Status make_superblock_writable(int mount) {
+  const UniqueFd context{
+      static_cast<int>(::syscall(SYS_fspick, mount, "", FSPICK_EMPTY_PATH | FSPICK_CLOEXEC))};
+  if (!context) return fail_errno(errno, "fspick");
+  if (::syscall(SYS_fsconfig, context.get(), FSCONFIG_SET_FLAG, "rw", nullptr, 0) != 0 ||
+      ::syscall(SYS_fsconfig, context.get(), FSCONFIG_CMD_RECONFIGURE, nullptr, nullptr, 0) != 0)
+    return fail_errno(errno, "remount the file system read-write");
+  return {};
+}
+
 }  // namespace lvmd::mounts::mounter

@@ -59,13 +59,23 @@ Status set_read_only(int fd, bool read_only) {
   return {};
 }
 
+// TopoLVM makes a node in kubelet's directory, which kubelet binds for as long as the pod runs.
+bool is_published_by_topolvm(const std::vector<filesystem::MountPoint>& table,
+                             filesystem::DeviceNumber device) {
+  return std::ranges::any_of(table, [&](const filesystem::MountPoint& mount) {
+    return mount.fs_type != "devtmpfs" && mount.root.contains("/volumeDevices/publish/") &&
+           filesystem::block_device_at(mount.target) == device;
+  });
+}
+
 // Makes the device read-only before the first read-only publication is visible, and writable before
 // the first writable one is.
 Status prepare_write_access(const OpenVolume& volume, bool read_only) {
   ASSIGN_OR_RETURN(const auto table, mount_table());
   auto publications = publications_of(*table, volume.number);
   publications.push_back({.target = {}, .file_system = {}, .fs_type = {}, .read_only = read_only});
-  return set_read_only(volume.fd.get(), should_be_read_only(*table, publications, volume.number));
+  return set_read_only(volume.fd.get(), should_be_read_only(*table, publications, volume.number) &&
+                                            !is_published_by_topolvm(*table, volume.number));
 }
 
 Status bind_node(const OpenVolume& volume, const Entry& file, bool read_only) {
@@ -135,7 +145,8 @@ bool should_be_read_only(const std::vector<filesystem::MountPoint>& table,
 
 Status update_write_access(int fd, filesystem::DeviceNumber device) {
   ASSIGN_OR_RETURN(const auto table, mount_table());
-  return set_read_only(fd, should_be_read_only(*table, publications_of(*table, device), device));
+  return set_read_only(fd, should_be_read_only(*table, publications_of(*table, device), device) &&
+                               !is_published_by_topolvm(*table, device));
 }
 
 Result<bool> is_published_at(const OpenVolume& volume,

@@ -17,6 +17,7 @@
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/mount_table/mount_table.hpp"
 #include "lvmd/ipc/kubelet.hpp"
+#include "lvmd/mounts/mounter/bind.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/expansion.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
@@ -140,6 +141,25 @@ Status complete(const OpenVolume& volume, const ListedMount& mount,
   return grown ? Status{} : std::unexpected(grown.error());
 }
 
+// TopoLVM mounts the device itself for a pod that only reads, so the whole file system is
+// read-only, and the kernel refuses the staging mount. That pod's mount stays read-only.
+Status permit_staging_beside_topolvm(const OpenVolume& volume,
+                                     const filesystem::KubeletRoot& kubelet) {
+  const std::vector<std::string> roots = filesystem::target_directories(kubelet);
+  ASSIGN_OR_RETURN(const auto mounts, mounts_below_roots(roots));
+  const std::vector<ListedMount> own = mounts_of(mounts, volume.number);
+  // After an error, the kernel leaves "rw" in the options of a writable mount.
+  const bool only_readers = std::ranges::all_of(own, [&](const ListedMount& mount) {
+    const auto target = filesystem::parse_target_suffix(mount.target, kubelet);
+    return target && target->kind == filesystem::TargetKind::kPodMount &&
+           std::ranges::count(mount.point.options, "rw") == 0 &&
+           !fs_types::CsiOptions{.file_system = mount.point.options}.skips_recovery();
+  });
+  if (own.empty() || !only_readers) return {};
+  ASSIGN_OR_RETURN(const auto opened, open_mount(own.front(), volume, roots));
+  return make_superblock_writable(opened.get());
+}
+
 Result<MountRequest> request_of(const internal::StageVolume& job,
                                 const filesystem::KubeletTarget& target,
                                 const filesystem::KubeletRoot& kubelet) {
@@ -191,6 +211,8 @@ Result<internal::Mounts> stage_volume(const internal::StageVolume& job,
   ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
   // kubelet has created the directory, and pods get the device itself.
   if (target.kind == filesystem::TargetKind::kBlockStaging) return internal::Mounts{};
+  if (!request.read_only && job.device().writable())
+    RETURN_IF_ERROR(permit_staging_beside_topolvm(volume, kubelet));
   ASSIGN_OR_RETURN(auto mounted, mount_as_requested(volume, request));
   // The lock is not held yet if the mount already existed.
   RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
