@@ -47,6 +47,9 @@ class Helm(PodCase):
         self.stage.run_helm(documents.block("helm-snapshots"))
         self.addCleanup(plane.kubectl, "delete", "volumesnapshot/before", "--timeout=150s")
         self.assertRegex(self.stage.run_guide("snapshot-claim"), r"before +true +data +2Gi")
+        # The cleanup deletes it as if csi-snapshotter had not yet finished with its creation.
+        plane.kubectl("annotate", "volumesnapshotcontent", "--all",
+                      "snapshot.storage.kubernetes.io/volumesnapshot-being-created=yes")
 
     def test_a_pod_writes_on_through_upgrade_uninstall_and_install(self) -> None:
         stage = self.stage

@@ -175,6 +175,9 @@ spec:
             - --kube-api-burst=100
             # A call waits for the node. After this timeout it is retried, and continues.
             - --timeout=60s
+            # csi-snapshotter 8.6 notices only at a resync that a snapshot was deleted just as it became
+            # ready. The default is 15 minutes, and a resync sends no request.
+            - --resync-period=30s
           securityContext: *unprivileged
           resources:
             limits:

@@ -52,6 +52,10 @@
     {{- else if eq $name "resizer" }}
     # Volumes can be expanded while in use, so csi-resizer need not watch all pods.
     - --handle-volume-inuse-error=false
+    {{- else if eq $name "snapshotter" }}
+    # csi-snapshotter 8.6 notices only at a resync that a snapshot was deleted just as it became
+    # ready. The default is 15 minutes, and a resync sends no request.
+    - --resync-period=30s
     {{- end }}
     {{- range $own.extraArgs }}
     - {{ quote . }}
