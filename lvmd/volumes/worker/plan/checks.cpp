@@ -11,11 +11,17 @@ namespace {
 
 std::unexpected<Error> no_space(const model::DeviceClass& device_class, model::Bytes free,
                                 model::Bytes requested) {
+  // The beginning of the message is TopoLVM's, and misleads for a thin class.
+  const std::string advice =
+      device_class.thin_pool
+          ? fmt::format(": thin pool {} would exceed its overprovision-ratio; extend the pool",
+                        device_class.thin_pool->name)
+          : "";
   return fail(Code::kResourceExhausted,
               "no enough space left on VG: free={}, requested={} (device class {}, volume group "
-              "{}, spare {} bytes)",
+              "{}, spare {} bytes){}",
               free.value, requested.value, device_class.name, device_class.volume_group,
-              device_class.spare.value)
+              device_class.spare.value, advice)
       .because(reason::kNotEnoughSpace)
       .with(key::kDeviceClass, device_class.name)
       .with(key::kRequested, requested.value)

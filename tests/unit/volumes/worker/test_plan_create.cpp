@@ -134,6 +134,8 @@ TEST_CASE("the available space can be used to the last extent, and no more [P-CR
   CHECK(refused.error().code == Code::kResourceExhausted);
   CHECK_THAT(refused.error().message,
              Catch::Contains("free=" + std::to_string(row.extents * kExtent)));
+  CHECK(refused.error().message.ends_with("extend the pool") ==
+        (std::string_view{row.device_class} == "thin"));
 }
 
 TEST_CASE("LVM decides above the available space, and the spare stays free [P-CREATE-5]",
