@@ -81,7 +81,10 @@ Result<Volume> find_volume(const v1::NodeStatus& node, std::string_view name,
   if (unreadable != nullptr)
     return fail(Code::kUnavailable, "cannot look for volume \"{}\" in volume group {}: {}", name,
                 unreadable->name(), unreadable->message());
-  return fail(Code::kNotFound, "there is no volume \"{}\": `lvmctl list` shows the volumes", name);
+  return fail(Code::kNotFound,
+              "there is no volume \"{}\": `lvmctl list` shows the volumes, and a claim is written "
+              "as NAMESPACE/NAME",
+              name);
 }
 
 Result<v1::DeviceClassStatus> find_class(const v1::NodeStatus& node, std::string_view name) {

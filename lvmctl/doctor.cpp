@@ -7,6 +7,7 @@
 #include <cstring>
 #include <filesystem>
 #include <set>
+#include <sstream>
 
 #include "lib/base/run_program.hpp"
 #include "lib/base/this_process.hpp"
@@ -156,17 +157,24 @@ std::string check_restic(Report& report, const HostConfig& config) {
 
 std::string check_config(Report& report, const std::string& path) {
   if (!exists(path)) {
-    report.error(path + " does not exist",
-                 "run `lvmctl setup`, or copy lvmd.yaml from TopoLVM's ConfigMap for a migration");
+    report.error(
+        path + " does not exist",
+        fmt::format(
+            "run `lvmctl setup{}`, or copy lvmd.yaml from TopoLVM's ConfigMap for a migration",
+            find_kubelet().is_found ? " --kubernetes" : ""));
     return {};
   }
   const std::array<std::string, 2> arguments{"check-config", path};
   const auto checked = run_program(lvmd_program(), arguments, std::chrono::minutes{1});
   const std::string remedy = "edit the file as lvmd.yaml(5) describes";
-  if (!checked)
+  if (!checked) {
     report.error(checked.error().message, remedy);
-  else if (!checked->errors.empty())
-    report.warn(checked->errors, remedy);
+    return {};
+  }
+  constexpr std::string_view kPrefix = "warning: ";
+  std::istringstream lines{checked->errors};
+  for (std::string line; std::getline(lines, line);)
+    report.warn(line.starts_with(kPrefix) ? line.substr(kPrefix.size()) : line, remedy);
   return path + " is valid";
 }
 
@@ -315,7 +323,8 @@ Report examine_host(const Options& options) {
   } else {
     if (!config.volume_groups.empty())
       report.examine("storage", [&](Report& r) { return check_storage(r, config); });
-    report.examine("kubelet", [&](Report& r) { return check_kubelet(r, config); });
+    if (exists(options.config_path))
+      report.examine("kubelet", [&](Report& r) { return check_kubelet(r, config); });
   }
   report.examine("lvmd", [&](Report& r) { return check_daemon(r, options); });
   return report;

@@ -59,7 +59,15 @@ Json volume_json(const Volume& volume, const Usage& usage) {
       {"tags", std::vector<std::string>{status.tags().begin(), status.tags().end()}}};
 }
 
-Row row_of(const std::string& volume_group, const v1::VolumeStatus& volume, const Usage& usage,
+// The claim of the volume's origin, or the origin's name if it has no claim.
+const std::string& origin_of(const v1::VolumeGroupStatus& group, const v1::VolumeStatus& volume) {
+  if (volume.origin().empty()) return volume.origin();
+  const auto origin = std::ranges::find(group.volumes(), volume.origin(), &v1::VolumeStatus::name);
+  return origin == group.volumes().end() || origin->claim().empty() ? volume.origin()
+                                                                    : origin->claim();
+}
+
+Row row_of(const v1::VolumeGroupStatus& group, const v1::VolumeStatus& volume, const Usage& usage,
            bool wide) {
   std::string mounts;
   if (wide)
@@ -73,11 +81,11 @@ Row row_of(const std::string& volume_group, const v1::VolumeStatus& volume, cons
           format_size(volume.size_bytes()),
           size_or_empty(usage.file_system_bytes ? usage.file_system_bytes : usage.allocated_bytes),
           state_of(volume, usage),
-          volume.origin(),
+          origin_of(group, volume),
           volume.claim()};
   if (wide)
     row.insert(row.end(),
-               {volume_group, size_or_empty(usage.allocated_bytes), content_of(volume, usage)});
+               {group.name(), size_or_empty(usage.allocated_bytes), content_of(volume, usage)});
   row.push_back(std::move(mounts));
   return row;
 }
@@ -140,7 +148,7 @@ void print_volumes(const v1::NodeStatus& node, const Mounts& mounts,
       else if (is_structured(format))
         volumes.push_back(volume_json({group.name(), volume}, usage()));
       else
-        rows.push_back(row_of(group.name(), volume, usage(), wide));
+        rows.push_back(row_of(group, volume, usage(), wide));
     }
   if (is_structured(format))
     print(serialize(volumes, format));

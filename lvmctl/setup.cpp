@@ -269,6 +269,8 @@ Status setup(const Options& options) {
   if (config) {
     ASSIGN_OR_RETURN(settings, existing_settings(options, *config, settings));
   }
+  if (!config && !options.setup.kubernetes && find_kubelet().is_found)
+    note("warning: this host has a kubelet, which lvmd serves only if you add --kubernetes");
   const std::string socket_path = config.value_or(HostConfig{}).socket_path;
   RETURN_IF_ERROR(check_host(socket_path, settings));
   ASSIGN_OR_RETURN(const auto steps, plan(options, settings, config.has_value()));

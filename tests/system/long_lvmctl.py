@@ -69,7 +69,7 @@ def test_each_format_shows_a_volume(host: Host) -> None:
 def test_a_volume_of_a_claim_is_found_by_the_claim_and_is_protected(host: Host) -> None:
     """[P-STATUS-2]"""
     name = "6f1d2c3b-4a59-4e68-9b7a-0c1d2e3f4a5b"
-    request = json.dumps({"name": name, "size_bytes": 4 * MIB})
+    request = json.dumps({"name": name, "device_class": "thin", "size_bytes": 4 * MIB})
     host.shell(f"grpcurl -plaintext -H 'lvmd-claim: shop/db' -d '{request}' unix://{SOCKET} "
                "proto.LVService/CreateLV")
     assert re.search(rf"(?m)^{name} .* shop/db ", host.ctl("list").out)
@@ -78,6 +78,11 @@ def test_a_volume_of_a_claim_is_found_by_the_claim_and_is_protected(host: Host) 
     host.refuses("remove shop/db --yes", FAILED, "delete the claim")
     host.refuses("mount shop/db --format ext4", FAILED, "--force")
     host.refuses("snapshot shop/db copy", USAGE, "UUID")
+    host.refuses("describe db", NOT_FOUND, "NAMESPACE/NAME")
+    copy = name.replace("6f", "7f")
+    host.ctl(f"snapshot shop/db {copy}")
+    assert re.search(rf"(?m)^{copy} .* shop/db ", host.ctl("list").out)
+    host.ctl(f"remove {copy} --yes --force")
     host.ctl("remove shop/db --yes --force")
     assert name not in host.volumes()
 

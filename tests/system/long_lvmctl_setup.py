@@ -167,7 +167,13 @@ def test_doctor_has_a_remedy_for_each_fault_while_lvmd_is_down(host: Host) -> No
 
     assert_found(("configuration", "does not exist", "lvmctl setup"),
                  ("lvmd", "not enabled", "lvmctl setup"))
-    host.shell(_KUBELET + _FAULTS)
+    host.shell(_KUBELET)
+    assert_found(("configuration", "does not exist", "lvmctl setup --kubernetes"))
+    assert "--kubernetes" in host.ctl("setup --disk /dev/vdb --dry-run").errors
+    host.write(CONFIG, "device-classes: [{name: a, volume-group: lost}]\n")
+    assert_found(("configuration", "spare-gb: is not set", "lvmd.yaml(5)"))
+    assert "warning: " not in host.ctl("doctor", FAILED).out
+    host.shell(_FAULTS)
     host.write(CONFIG, "device-classes: [{name: a, volume-group: lost}]\ncsi: {}\nstrict: perhaps\n")
     assert_found(("LVM", "thin_check", "thin-provisioning-tools"),
                  ("kernel modules", "dm_thin_pool", "modules"),
