@@ -23,11 +23,12 @@ _VERSION = package_command.version()
 _NEWER = f"{_VERSION}.1"
 _INSTALL, _USE = documents.block("install-by-hand"), documents.block("grpcurl-tour")
 _UNITS = "lvmd.service lvmd.socket lvmd-ro.socket lvmd-csi.socket lvmd-reconciler.service"
-# Each call is repeated while lvmd is unavailable. grpcurl exits with 64 and the code.
+# Each call is repeated while lvmd is unavailable. grpcurl exits with 64 and the code. While lvmd
+# restarts, a connection waits in the socket's queue, on a busy host for more than grpcurl's 10 s.
 _CALLS = r"""
 call() {
   for _ in $(seq 100); do
-    grpcurl -plaintext -d "{\"device_class\":\"$class\",\"name\":\"n$n\"$2}" \
+    grpcurl -plaintext -connect-timeout 120 -d "{\"device_class\":\"$class\",\"name\":\"n$n\"$2}" \
       unix:///run/topolvm/lvmd.sock proto.LVService/$1 >/run/answer 2>&1 && return
     case $?:$1 in 69:RemoveLV) return ;; 78:*) sleep 0.3 ;; *) break ;; esac
   done
