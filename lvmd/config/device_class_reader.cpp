@@ -188,8 +188,8 @@ void read_spare(Mapping& mapping, DeviceClass& device_class) {
     device_class.spare = {spare.value_or(0) * model::kGiB};
   else
     mapping.advice("spare-gb",
-                   "is not set, so no volume gets the last 10 GiB of the volume group. TopoLVM "
-                   "only leaves them out of the capacity: set it to 0 to use all space, or to 10");
+                   "is not set, so lvmd keeps 10 GiB of the volume group free, which TopoLVM would "
+                   "use for volumes: set it to 0 to use all space, or to 10 to keep this reserve");
   // TopoLVM's documentation recommends setting spare-gb to the size of the redundant disks.
   const model::Layout layout = model::layout_of(device_class.lvcreate_options);
   if (spare.value_or(0) != 0 && (layout.copies > 1 || layout.parity > 0))
