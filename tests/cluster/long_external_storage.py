@@ -18,7 +18,9 @@ from tools.testbed.kube import NODE
 from . import external_storage
 from .junit import Spec
 
-_SECONDS = 55 * 60.0
+_SECONDS = 130 * 60.0
+# All tests run while the first case is set up.
+pytestmark = pytest.mark.timeout(_SECONDS + 600)
 # A test fills the node. In others, four tests at a time have up to ten volumes.
 _MOST_VOLUMES = 16
 _LVMD_YAML = stage.lvmd_yaml().replace(

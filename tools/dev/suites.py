@@ -174,7 +174,7 @@ LONG = Suite("long", (
     Part("long-system", program=_SYSTEM, minutes=120, groups=_VM, tag="long"),
     Part("long-differential", ("tests/differential/test_differential.py",), 25, _E2E,
          needs=("topolvm-lvmd",)),
-    Part("long-external-storage", ("tests/cluster/long_external_storage.py",), 75, _E2E,
+    Part("long-external-storage", ("tests/cluster/long_external_storage.py",), 150, _E2E,
          needs=(*_CLUSTER, "storage-e2e", "agnhost", "ginkgo")),
 ))
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from tools.testbed.kube import ControlPlane, KubeError
 
-from .daemon_pod import PACKAGING
+from .daemon_pod import PACKAGING, TOKEN_DURATION
 from .logical_volume import GROUP
 
 NAMESPACE = "lvmd-csi"
@@ -29,7 +29,8 @@ def install(plane: ControlPlane, manifests: Path = MANIFESTS) -> str:
     the account, once its rights and the policy are in force. Idempotent."""
     plane.kubectl("delete", "csidriver", GROUP, "--ignore-not-found")
     plane.apply(manifests)
-    token = plane.kubectl("create", "token", ACCOUNT, f"--namespace={NAMESPACE}").strip()
+    token = plane.kubectl("create", "token", ACCOUNT, f"--namespace={NAMESPACE}",
+                          TOKEN_DURATION).strip()
     plane.kubectl("apply", "--filename=-", input=json.dumps({
         "apiVersion": f"{GROUP}/v1", "kind": "LogicalVolume", "metadata": {"name": _PROBE},
         "spec": {"name": _PROBE, "nodeName": "nowhere", "size": "1Gi"}}))

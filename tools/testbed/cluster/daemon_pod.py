@@ -10,6 +10,8 @@ from tools.testbed.paths import ROOT
 
 NAMESPACE = "lvmd-system"
 ACCOUNT = "lvmd-reconciler"
+# Nothing renews the tokens of programs that run outside a pod, and the default is one hour.
+TOKEN_DURATION = "--duration=24h"
 PACKAGING = ROOT / "packaging/kubernetes"
 
 
@@ -37,7 +39,7 @@ class DaemonPod:
         node."""
         return self._plane.kubectl(
             "create", "token", ACCOUNT, f"--namespace={NAMESPACE}", "--bound-object-kind=Pod",
-            f"--bound-object-name={self.name}").strip()
+            f"--bound-object-name={self.name}", TOKEN_DURATION).strip()
 
     def _make(self, manifest: dict[str, Any]) -> None:
         self._plane.kubectl("apply", "--filename=-", input=json.dumps(manifest))

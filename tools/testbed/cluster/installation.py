@@ -64,7 +64,8 @@ def reconciler_token(plane: ControlPlane, node: str) -> bytes:
     which must exist."""
     return plane.kubectl(
         "create", "token", daemon_pod.ACCOUNT, f"--namespace={daemon_pod.NAMESPACE}",
-        "--bound-object-kind=Node", f"--bound-object-name={node}").strip().encode()
+        daemon_pod.TOKEN_DURATION, "--bound-object-kind=Node",
+        f"--bound-object-name={node}").strip().encode()
 
 
 def _storage_class(name: str, device_class: str, file_system: str,
