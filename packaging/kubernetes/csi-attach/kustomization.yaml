@@ -28,6 +28,8 @@ patches:
           args:
             - --csi-address=/csi/csi.sock
             - --leader-election
+            - --kube-api-qps=50
+            - --kube-api-burst=100
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -57,13 +57,13 @@ spec:
           args:
             - --csi-socket=/csi/csi.sock
             - --listen-address=:8082
+            - --deleted-node-grace-period={{ .Values.controller.deletedNodes.gracePeriod }}
             {{- if ne .Values.driverName "topolvm.io" }}
             - --driver-name={{ .Values.driverName }}
             {{- end }}
             {{- if .Values.controller.attachRequired }}
             - --attach-required
             {{- end }}
-            - --deleted-node-grace-period={{ .Values.controller.deletedNodes.gracePeriod }}
             {{- if .Values.controller.deletedNodes.deleteClaims }}
             - --delete-claims-of-deleted-nodes
             {{- end }}
