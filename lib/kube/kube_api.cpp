@@ -3,6 +3,7 @@
 #include <curl/curl.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -13,7 +14,12 @@ namespace lvmd::kube {
 namespace {
 
 // A page of the largest objects that another node can write must fit into memory [R-RIGHT-7].
-constexpr int kPageSize = 100;
+constexpr std::size_t kPageSize = 100;
+// The API server's work for each page grows with the collection, and a list expires when etcd is
+// compacted, every five minutes. So a long list, in which one node has a small share, has larger
+// pages.
+constexpr std::size_t kLargestPageSize = 500;
+constexpr std::size_t kListedPerPageItem = 10;
 constexpr std::size_t kMaxQuoted = 200;
 
 std::string selector(std::string_view fields) {
@@ -51,8 +57,9 @@ std::string percent_encode(std::string_view text) {
 }
 
 std::string list_path(std::string_view collection, std::string_view field_selector,
-                      std::string_view continuation) {
-  std::string path = fmt::format("{}?limit={}{}", collection, kPageSize, selector(field_selector));
+                      std::string_view continuation, std::size_t listed) {
+  const std::size_t limit = std::clamp(listed / kListedPerPageItem, kPageSize, kLargestPageSize);
+  std::string path = fmt::format("{}?limit={}{}", collection, limit, selector(field_selector));
   if (!continuation.empty()) path += "&continue=" + percent_encode(continuation);
   return path;
 }

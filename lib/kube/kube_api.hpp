@@ -1,6 +1,7 @@
 // Builds URL paths of the Kubernetes API, and converts the API's error responses to Error.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,8 +15,9 @@ namespace lvmd::kube {
 
 // The path of one page of a list. `continuation` is the continue token from the previous page, or
 // empty for the first page. An empty selector selects all objects [R-KUBE-4].
+// `listed` is the number of objects on the earlier pages.
 [[nodiscard]] std::string list_path(std::string_view collection, std::string_view field_selector,
-                                    std::string_view continuation);
+                                    std::string_view continuation, std::size_t listed = 0);
 
 // The path of a watch with bookmarks, which the server ends after `seconds`.
 [[nodiscard]] std::string watch_path(std::string_view collection, std::string_view field_selector,

@@ -103,13 +103,15 @@ Result<std::string> Reflector::checked(Result<HttpResponse> response) {
 Status Reflector::list_pages() {
   handler_.begin_list();
   std::string continuation;
+  std::size_t listed = 0;
   do {
     ASSIGN_OR_RETURN(
         const auto body,
-        checked(http_.send({.path = list_path(handler_.path(), selector_, continuation),
+        checked(http_.send({.path = list_path(handler_.path(), selector_, continuation, listed),
                             .accept = accepted(handler_, "PartialObjectMetadataList")})));
     ASSIGN_OR_RETURN(auto page, parse_list(body));
     for (const nlohmann::json& item : page.items) RETURN_IF_ERROR(handler_.add_listed(item));
+    listed += page.items.size();
     resource_version_ = std::move(page.resource_version);
     continuation = std::move(page.continuation);
   } while (!continuation.empty());

@@ -343,6 +343,9 @@ TEST_CASE("paths select the node and are encoded [R-KUBE-4]", "[reconciler][kube
         "/apis/topolvm.io/v1/logicalvolumes?limit=100&fieldSelector=spec.nodeName%3Dn1");
   CHECK(list_path(volumes_path(Group::kLegacy), "", "a+b=") ==
         "/apis/topolvm.cybozu.com/v1/logicalvolumes?limit=100&continue=a%2Bb%3D");
+  CHECK(list_path("/any", "", "a", 1000) == "/any?limit=100&continue=a");
+  CHECK(list_path("/any", "", "a", 2500) == "/any?limit=250&continue=a");
+  CHECK(list_path("/any", "", "a", 150'000) == "/any?limit=500&continue=a");
   CHECK(watch_path(volumes_path(Group::kTopolvm), "", "7", 300) ==
         "/apis/topolvm.io/v1/logicalvolumes?watch=true&allowWatchBookmarks=true&"
         "resourceVersion=7&timeoutSeconds=300");
