@@ -34,7 +34,12 @@ class LostNode(TwoNodesCase):
         Then its pod goes on with its data. [E-FLOW-9, P-CSI-34, R-CSI-3]"""
         claim = self.make_claim(THIN)
         self.cordon(self.second)
-        uid = self.run_pod(self.keeping_pod(claim))
+        pod = self.keeping_pod(claim)
+        # Kubernetes evicts a pod after five minutes, and on a busy host the boot takes longer.
+        pod["spec"]["tolerations"] = [
+            {"key": f"node.kubernetes.io/{taint}", "operator": "Exists", "effect": "NoExecute"}
+            for taint in ("not-ready", "unreachable")]
+        uid = self.run_pod(pod)
         sums = self.write(claim.name)
         self.assert_passes(claim, "Creating", "Created", "VolumeReady", "Published")
         self.uncordon(self.second)
