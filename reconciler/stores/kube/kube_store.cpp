@@ -29,13 +29,15 @@ namespace {
 Status visit_all_objects(HttpClient& http, Group group,
                          const std::function<Status(const nlohmann::json&)>& handle_object) {
   std::string continuation;
+  std::size_t listed = 0;
   do {
     const auto body =
-        body_of(http.send({.path = list_path(volumes_path(group), "", continuation)}));
+        body_of(http.send({.path = list_path(volumes_path(group), "", continuation, listed)}));
     if (!body && !continuation.empty()) return fail(Code::kUnavailable, "{}", body.error().message);
     RETURN_IF_ERROR(body);
     ASSIGN_OR_RETURN(auto page, parse_list(*body));
     for (const nlohmann::json& object : page.items) RETURN_IF_ERROR(handle_object(object));
+    listed += page.items.size();
     continuation = std::move(page.continuation);
   } while (!continuation.empty());
   return {};
