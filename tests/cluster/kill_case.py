@@ -45,6 +45,12 @@ class KillCase(ClaimCase):
         self.stage.reconciler.start()
         self.assertTrue(killed, "the process has not waited until its kill")
 
+    def kill_at_place(self, then: str) -> None:
+        """Kills the next process that comes to the place of `stop_at`. From then on, processes wait
+        at the place `then` instead."""
+        self.wait_at_place()
+        self.assertTrue(self._kill(then), "the process has not waited until its kill")
+
     def kill_in_call(self, method: str, then: str = "", after: str = "") -> None:
         """Kills the process that comes to the place of `stop_at`, and waits until a call of
         `method` has failed by it. Processes that come before a call of `after`, one of

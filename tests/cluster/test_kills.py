@@ -39,6 +39,8 @@ class Kills(KillCase):
         self.stop_at("worker.ran")
         claim.request(_LARGER)
         self.kill_in_change(then="mounter.begun")
+        # The reconciler expands the file system first, and kubelet must cope if that fails.
+        self.kill_at_place(then="mounter.begun")
         self.eventually("kubelet is to grow the file system",
                         lambda: claim.volume()["spec"]["capacity"]["storage"] == _LARGER,
                         self.shown(claim))
