@@ -42,6 +42,7 @@ lvm2cmd_dep = declare_dependency(
 )
 libblkid_dep = dependency('blkid')
 libmount_dep = dependency('mount')
+libcryptsetup_dep = dependency('libcryptsetup')
 systemd_dep = dependency('libsystemd')
 seccomp_dep = dependency('libseccomp')
 yaml_dep = dependency('yaml-cpp')

@@ -41,6 +41,11 @@ nav:
           - guides/erase.md
           - guides/configure-by-hand.md
           - guides/manifests.md
+      - In a cluster or on a host:
+          - guides/encryption.md
+          - guides/io-limits.md
+          - guides/growing-pools.md
+          - guides/mkfs-options.md
   - Operations:
       - operations/troubleshooting.md
       - operations/monitoring.md

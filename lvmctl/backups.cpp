@@ -5,6 +5,7 @@
 #include <ctime>
 
 #include "lib/api/names.hpp"
+#include "lib/base/features.hpp"
 #include "lvmctl/repository.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/volumes.hpp"
@@ -26,10 +27,16 @@ std::string new_backup_id(const Volume& volume) {
 
 std::string mode_name(v1::Mode mode) { return mode == v1::MODE_BLOCKS ? "blocks" : "files"; }
 
+std::uint64_t usable_bytes(const v1::Backup& backup) {
+  return backup.size_bytes() -
+         (backup.encrypted() ? std::min(feature::kLuksHeaderBytes, backup.size_bytes()) : 0);
+}
+
 Json backup_json(const v1::Backup& backup) {
   return {{"id", backup.id()},
           {"time", backup.time()},
-          {"sizeBytes", backup.size_bytes()},
+          {"sizeBytes", usable_bytes(backup)},
+          {"encrypted", backup.encrypted()},
           {"mode", mode_name(backup.mode())},
           {"content", backup.block_volume() ? "raw block" : backup.fs_type()},
           {"resticSnapshot", backup.snapshot_id()}};
@@ -45,12 +52,13 @@ void report_backup(const Options& options, const std::string& id, std::string_vi
 // Creates the volume for a restore unless it exists, and returns the id of the restore.
 Result<std::string> prepare_restore(Daemon& daemon, const Options& options,
                                     const v1::Backup& backup, client::VolumeName& target) {
-  std::uint64_t size = backup.size_bytes();
+  const std::uint64_t needed = usable_bytes(backup);
+  std::uint64_t size = needed;
   if (!options.size.empty()) {
     ASSIGN_OR_RETURN(size, parse_size("--size", options.size));
-    if (size < backup.size_bytes())
+    if (size < needed)
       return fail(Code::kInvalidArgument, "--size {} is too small: the backup needs {} bytes",
-                  options.size, backup.size_bytes());
+                  options.size, needed);
   }
   // lvmd-reconciler names a backup by a UUID.
   if (backup.block_volume() || (is_uuid(backup.id()) && backup.fs_type().empty()))
@@ -71,7 +79,8 @@ Result<std::string> prepare_restore(Daemon& daemon, const Options& options,
   target = {options.name, device_class.name()};
   // lvmd remembers a restore that has succeeded, even after its volume was removed.
   std::string id = std::string{kRestorePrefix} + new_uuid();
-  RETURN_IF_ERROR(create(daemon, target, size, id));
+  RETURN_IF_ERROR(
+      create(daemon, target, size, id, {backup.encrypted(), options.mkfs_option_class}));
   return id;
 }
 
@@ -140,7 +149,7 @@ Status list_backups(const Options& options) {
     ids += backup.id() + "\n";
     std::string time = backup.time().substr(0, std::string_view{"2006-01-02T15:04:05"}.size());
     std::ranges::replace(time, 'T', ' ');
-    rows.push_back({backup.id(), time, format_size(backup.size_bytes()), mode_name(backup.mode()),
+    rows.push_back({backup.id(), time, format_size(usable_bytes(backup)), mode_name(backup.mode()),
                     listed.back()["content"].get<std::string>(), backup.snapshot_id()});
   }
   if (options.format != Format::kWide)

@@ -21,7 +21,9 @@ constexpr std::string_view kPublicKeys =
     " lvcreate-option-classes name volume-group default spare-gb erase erase-rate-mib type stripe"
     " stripe-size lvcreate-options thin-pool overprovision-ratio data-high-water-percent"
     " metadata-high-water-percent options restic local-roots memory-mib cpu-percent io-weight"
-    " max-running driver-name node-name kubelet-root max-volumes extra-mount-options << ";
+    " max-running driver-name node-name kubelet-root max-volumes extra-mount-options << "
+    "autoextend threshold-percent step max-size reserve mkfs-option-classes ext4 xfs btrfs "
+    "io-limit-cgroups ";
 
 YAML::Node redacted(const YAML::Node& node, int depth) {
   // An alias can make a node contain itself.

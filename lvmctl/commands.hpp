@@ -2,9 +2,11 @@
 // returns an error for main() to print.
 #pragma once
 
+#include <array>
 #include <string>
 #include <vector>
 
+#include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 #include "lvmctl/daemon.hpp"
 #include "lvmctl/output.hpp"
@@ -46,6 +48,12 @@ struct Options {
   std::string device_class;
   std::string size;
 
+  bool encrypted = false;
+  std::string mkfs_option_class;
+  // In the order of kIoLimitKinds. Empty if the option is absent.
+  std::array<std::string, kIoLimitKinds.size()> io_limits;
+  std::string key_file;
+  std::string new_key_file;
   std::string target;
   std::string fs_type;
   std::vector<std::string> mount_options;
@@ -79,6 +87,8 @@ struct Options {
 [[nodiscard]] Status remove_volume(const Options& options);
 [[nodiscard]] Status mount_volume(const Options& options);
 [[nodiscard]] Status unmount_volume(const Options& options);
+[[nodiscard]] Status limit_volume(const Options& options);
+[[nodiscard]] Status change_passphrase(const Options& options);
 
 [[nodiscard]] Status back_up(const Options& options);
 [[nodiscard]] Status restore(const Options& options);

@@ -14,6 +14,7 @@
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmctl/bundle.hpp"
 #include "lvmctl/commands.hpp"
+#include "lvmctl/features.hpp"
 #include "lvmctl/host.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/usage.hpp"
@@ -42,6 +43,7 @@ class Report {
     std::string summary = check(*this);
     if (findings_.size() == before) add(Level::kOk, std::move(summary), "");
   }
+  void inform(std::string message) { add(Level::kOk, std::move(message), ""); }
   void warn(std::string message, std::string remedy) {
     add(Level::kWarning, std::move(message), std::move(remedy));
   }
@@ -302,6 +304,8 @@ std::string check_daemon(Report& report, const Options& options) {
         report.warn(
             fmt::format("{} is a temporary snapshot of `lvmctl backup`", volume.name()),
             fmt::format("unless that command still runs, run `lvmctl remove {}`", volume.name()));
+  if (const std::string users = describe_feature_users(*node); !users.empty())
+    report.inform("these volumes prevent a downgrade or a return to TopoLVM: " + users);
   return fmt::format("version {} is running and healthy", node->version());
 }
 

@@ -34,6 +34,9 @@ class CommandLine {
   CLI::Option* add_volume(CLI::App& app);
   void add_class(CLI::App& app, const std::string& description);
   void add_yes(CLI::App& app);
+  void add_mkfs_class(CLI::App& app);
+  void add_key_file(CLI::App& app);
+  void add_limits(CLI::App& app);
   void add_repository(CLI::App& app);
   void add_host_commands();
   void add_setup();
@@ -108,6 +111,25 @@ void CommandLine::add_yes(CLI::App& app) {
   app.add_flag("-y,--yes", options_.yes, "do not ask for confirmation");
 }
 
+void CommandLine::add_mkfs_class(CLI::App& app) {
+  app.add_option("--mkfs-option-class", options_.mkfs_option_class,
+                 "one of the mkfs-option-classes of lvmd.yaml")
+      ->type_name("NAME");
+}
+
+void CommandLine::add_key_file(CLI::App& app) {
+  app.add_option("--key-file", options_.key_file,
+                 "the whole file is the passphrase; default: a question")
+      ->type_name("FILE");
+}
+
+void CommandLine::add_limits(CLI::App& app) {
+  for (std::size_t i = 0; i < kIoLimitKinds.size(); ++i)
+    app.add_option(fmt::format("--{}", kIoLimitKinds[i].parameter), options_.io_limits[i],
+                   "a quantity, such as 500 or 10Mi, or unlimited")
+        ->type_name("LIMIT");
+}
+
 void CommandLine::add_setup() {
   SetupOptions& setup = options_.setup;
   CLI::App& app = command(app_, "setup", "prepare disks, configure lvmd and start it", &ctl::setup);
@@ -161,6 +183,10 @@ void CommandLine::add_volume_commands() {
   add_name(create);
   add_size(create);
   add_class(create, "the device class; default: that of lvmd.yaml");
+  create.add_flag("--encrypted", options_.encrypted,
+                  "encrypt it; the first mount sets the passphrase");
+  add_mkfs_class(create);
+  add_limits(create);
 
   CLI::App& resize = command(app_, "resize", "expand a volume and its file system", &resize_volume);
   add_volume(resize);
@@ -190,12 +216,26 @@ void CommandLine::add_volume_commands() {
   one_of(mount.add_option("--format", options_.fs_type, "create this file system on a new volume"),
          CLI::detail::split(CLI::detail::find_and_replace(fs_types::names(), " ", ""), ','));
   add_force(mount);
+  add_key_file(mount);
   mount.add_flag("--read-only", options_.read_only, "mount it read-only");
   mount.add_option("--options", options_.mount_options, "mount options, such as noatime,discard")
       ->delimiter(',')
       ->allow_extra_args(false);
 
   add_volume(command(app_, "unmount", "unmount a volume", &unmount_volume));
+
+  CLI::App& limit = command(app_, "limit", "change the IO limits of a volume", &limit_volume);
+  add_volume(limit);
+  add_limits(limit);
+  add_force(limit);
+
+  CLI::App& passphrase =
+      command(app_, "change-passphrase", "change the passphrase of an encrypted volume",
+              &change_passphrase);
+  add_volume(passphrase);
+  add_key_file(passphrase);
+  passphrase.add_option("--new-key-file", options_.new_key_file, "the same for the new passphrase")
+      ->type_name("FILE");
 }
 
 void CommandLine::add_repository(CLI::App& app) {
@@ -237,6 +277,7 @@ void CommandLine::add_backup_commands() {
   add_backup(restore)->required();
   restore.add_option("NAME", options_.name, "the name of the new volume")->required();
   add_class(restore, "the device class; default: that of lvmd.yaml");
+  add_mkfs_class(restore);
   restore.add_option("--size", options_.size, "default: that of the backup")->type_name("SIZE");
   for (CLI::App* const app : {&backup, &list, &check, &remove, &restore}) add_repository(*app);
 }

@@ -64,8 +64,10 @@ std::string config_yaml(const Settings& settings, std::uint64_t group_bytes) {
   for (const std::string& pool : settings.thin_pools)
     text += fmt::format(
         "  - name: thin\n    volume-group: {}\n    type: thin\n    spare-gb: 0\n    erase: zero\n"
-        "    thin-pool:\n      name: {}\n      overprovision-ratio: 5.0\n",
-        yaml_string(settings.volume_group), yaml_string(pool));
+        "    thin-pool:\n      name: {}\n      overprovision-ratio: 5.0\n"
+        "      autoextend:\n        threshold-percent: 70\n        step: 20%\n        reserve: "
+        "{}Gi\n",
+        yaml_string(settings.volume_group), yaml_string(pool), spare_gib);
   return settings.csi ? text + csi_yaml(*settings.csi) : text;
 }
 

@@ -9,10 +9,12 @@
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/fs_types/fs_type.hpp"
+#include "lvmctl/features.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/usage.hpp"
 #include "lvmd.grpc.pb.h"
 #include "lvmd/v1/mount.grpc.pb.h"
+#include "lvmd/v1/volume.grpc.pb.h"
 
 namespace lvmd::ctl {
 namespace {
@@ -20,27 +22,6 @@ namespace {
 using client::make_volume_request;
 using LvStub = proto::LVService::Stub;
 using MountStub = v1::MountService::Stub;
-
-// Refuses to change a volume behind the back of Kubernetes or of the host's administrator.
-// TopoLVM's volumes have no tags, but their names are UUIDs.
-Status check_is_ours(const Options& options, const Volume& volume, std::string_view instead) {
-  const v1::VolumeStatus& status = volume.status;
-  if (options.force || is_temporary(status)) return {};
-  if (!status.claim().empty())
-    return fail(Code::kFailedPrecondition,
-                "volume {} belongs to the claim {}: {} the claim instead, or pass --force",
-                volume.name(), status.claim(), instead);
-  if (!status.owner().empty() || is_uuid(volume.name()))
-    return fail(Code::kFailedPrecondition,
-                "volume {} seems to belong to a claim or a LogicalVolume object: {} that instead, "
-                "or pass --force",
-                volume.name(), instead);
-  if (!status.managed())
-    return fail(Code::kFailedPrecondition,
-                "lvmd did not create {}, so the host may need it: pass --force if it does not",
-                volume.path());
-  return {};
-}
 
 // Returns whether the file system has become larger.
 Result<bool> expand_file_system(Daemon& daemon, const client::VolumeName& volume) {
@@ -87,6 +68,26 @@ std::string absolute(const std::string& target) {
 
 }  // namespace
 
+// TopoLVM's volumes have no tags, but their names are UUIDs.
+Status check_is_ours(const Options& options, const Volume& volume, std::string_view instead) {
+  const v1::VolumeStatus& status = volume.status;
+  if (options.force || is_temporary(status)) return {};
+  if (!status.claim().empty())
+    return fail(Code::kFailedPrecondition,
+                "volume {} belongs to the claim {}: {} the claim instead, or pass --force",
+                volume.name(), status.claim(), instead);
+  if (!status.owner().empty() || is_uuid(volume.name()))
+    return fail(Code::kFailedPrecondition,
+                "volume {} seems to belong to a claim or a LogicalVolume object: {} that instead, "
+                "or pass --force",
+                volume.name(), instead);
+  if (!status.managed())
+    return fail(Code::kFailedPrecondition,
+                "lvmd did not create {}, so the host may need it: pass --force if it does not",
+                volume.path());
+  return {};
+}
+
 bool is_temporary(const v1::VolumeStatus& volume) {
   return std::ranges::any_of(volume.tags(),
                              [](const std::string& tag) { return tag.starts_with(kTemporaryTag); });
@@ -104,7 +105,18 @@ Status check_name_for_raw_block(std::string_view name) {
 }
 
 Result<std::uint64_t> create(Daemon& daemon, const client::VolumeName& volume,
-                             std::uint64_t size_bytes, const std::string& restore_id) {
+                             std::uint64_t size_bytes, const std::string& restore_id,
+                             const client::VolumeFormat& format) {
+  if (format.encrypted || !format.mkfs_option_class.empty()) {
+    auto request = make_volume_request<v1::CreateVolumeRequest>(volume);
+    request.set_size_bytes(static_cast<std::int64_t>(size_bytes));
+    request.set_encrypted(format.encrypted);
+    request.set_mkfs_option_class(format.mkfs_option_class);
+    ASSIGN_OR_RETURN(const auto created,
+                     daemon.call<v1::VolumeService>(&v1::VolumeService::Stub::CreateVolume, request,
+                                                    {{client::kRestoreKey, restore_id}}));
+    return static_cast<std::uint64_t>(created.size_bytes());
+  }
   auto request = make_volume_request<proto::CreateLVRequest>(volume);
   request.set_size_bytes(static_cast<std::int64_t>(size_bytes));
   ASSIGN_OR_RETURN(const auto created,
@@ -143,13 +155,17 @@ Status create_volume(const Options& options) {
   ASSIGN_OR_RETURN(const auto device_class, find_class(node, options.device_class));
   const client::VolumeName volume{options.name, device_class.name()};
   const auto existed = find_volume(node, volume.name, volume.device_class);
-  const auto created = create(daemon, volume, wanted, "");
+  ASSIGN_OR_RETURN(const auto limits, requested_limits(options, {}));
+  RETURN_IF_ERROR(check_features(node, options));
+  const auto created =
+      create(daemon, volume, wanted, "", {options.encrypted, options.mkfs_option_class});
   if (!created && existed && created.error().code == Code::kAlreadyExists)
     return fail(Code::kAlreadyExists,
                 "volume {} exists with {} in class {}: choose another name, or use `lvmctl resize`",
                 volume.name, format_size(existed->status.size_bytes()),
                 existed->status.device_class());
   RETURN_IF_ERROR(created);
+  if (!limits.is_unlimited()) RETURN_IF_ERROR(set_limits(daemon, volume, limits));
   return report(daemon, options, volume,
                 fmt::format("{} {} with {} in class {}.",
                             existed ? "There already is a volume" : "Created volume", volume.name,
@@ -176,7 +192,7 @@ Status resize_volume(const Options& options) {
   ASSIGN_OR_RETURN(const auto resized, daemon.call<proto::LVService>(&LvStub::ResizeLV, request));
   std::string sentence = fmt::format("Volume {} has {}.", volume.name(),
                                      format_size(static_cast<std::uint64_t>(resized.size_bytes())));
-  if (!mounts.empty() && !volume.status.raw_block()) {
+  if (!mounts.empty() && (!volume.status.raw_block() || volume.status.encrypted())) {
     const auto grown = expand_file_system(daemon, volume.key());
     if (!grown && grown.error().reason == reason::kNotMounted)
       return fail(Code::kFailedPrecondition,
@@ -227,6 +243,17 @@ Status mount_volume(const Options& options) {
   request.set_fs_type(options.fs_type);
   request.set_format(!options.fs_type.empty() && !request.read_only());
   for (const std::string& option : options.mount_options) request.add_options(option);
+  // An older lvmd would ignore the passphrase, and store plaintext.
+  if (!volume.status.encrypted() && !options.key_file.empty())
+    return fail(Code::kFailedPrecondition,
+                "volume {} is not encrypted: omit --key-file, or create a volume with --encrypted",
+                volume.name());
+  if (volume.status.encrypted()) {
+    const bool is_new = request.format() && volume.status.fs_type().empty();
+    ASSIGN_OR_RETURN(
+        *request.mutable_passphrase(),
+        read_passphrase("--key-file", options.key_file, "Passphrase of " + volume.name(), is_new));
+  }
   const auto mounted = daemon.call<v1::MountService>(&MountStub::Mount, request);
   if (!mounted && mounted.error().reason == reason::kVolumeBlank && !request.read_only())
     return fail(Code::kFailedPrecondition,

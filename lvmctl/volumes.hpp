@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/client/volume_service.hpp"
 #include "lvmctl/commands.hpp"
 
 namespace lvmd::ctl {
@@ -13,6 +14,11 @@ namespace lvmd::ctl {
 inline constexpr std::string_view kTemporaryTag = "lvmctl-backup=";
 [[nodiscard]] bool is_temporary(const v1::VolumeStatus& volume);
 
+// Refuses to change a volume behind the back of Kubernetes or of the host's administrator.
+// `instead` is what to do with its claim.
+[[nodiscard]] Status check_is_ours(const Options& options, const Volume& volume,
+                                   std::string_view instead);
+
 // Prints the result of a change: `sentence` for people, or the volume's name, JSON or YAML.
 [[nodiscard]] Status report(Daemon& daemon, const Options& options,
                             const client::VolumeName& volume, std::string_view sentence);
@@ -20,7 +26,8 @@ inline constexpr std::string_view kTemporaryTag = "lvmctl-backup=";
 // Creates a volume. `restore_id` names the restore that must fill it, or is empty. Returns its
 // size.
 [[nodiscard]] Result<std::uint64_t> create(Daemon& daemon, const client::VolumeName& volume,
-                                           std::uint64_t size_bytes, const std::string& restore_id);
+                                           std::uint64_t size_bytes, const std::string& restore_id,
+                                           const client::VolumeFormat& format);
 
 // Creates a snapshot ("ro") or a clone ("rw") of a thin volume. A size of 0 is that of the source.
 [[nodiscard]] Status copy(Daemon& daemon, const Volume& source, const std::string& name,

@@ -1,5 +1,6 @@
 # Modules in the order of their dependencies (docs/internals/modules.md).
 subdir('model')
+subdir('cgroup')
 subdir('filesystem/paths')
 subdir('filesystem/content')
 subdir('filesystem/mount_table')

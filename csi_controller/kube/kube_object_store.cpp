@@ -24,6 +24,9 @@
 namespace lvmd::controller {
 namespace {
 
+// Without this, an older CRD would silently drop spec.encryption [C-ATTR-1].
+constexpr const char* kStrict = "?fieldValidation=Strict";
+
 class RequestPool {
  public:
   // A connection is opened only when all earlier ones are in use.
@@ -157,7 +160,7 @@ class KubeObjectStore final : public ObjectStore {
   Result<LogicalVolume> create(const NewObject& object) override {
     ASSIGN_OR_RETURN(const auto response,
                      requests_.send({.method = "POST",
-                                     .path = kube::volumes_path(driver_.group()),
+                                     .path = kube::volumes_path(driver_.group()) + kStrict,
                                      .body = new_object_body(object)}));
     if (auto error = kube::error_of(response.status, response.body)) {
       if (error->code == Code::kAborted && is_already_exists(response.body))
@@ -175,6 +178,13 @@ class KubeObjectStore final : public ObjectStore {
         {.method = "PATCH",
          .path = path_of(object.key.name),
          .body = size_patch(object, size, driver_.resize_annotation(), timestamp)});
+  }
+
+  Result<LogicalVolume> set_io_limits(const LogicalVolume& object,
+                                      const std::string& limits) override {
+    return send_for_object({.method = "PATCH",
+                            .path = path_of(object.key.name) + kStrict,
+                            .body = limits_patch(object, limits)});
   }
 
   Result<ObjectOrDeleted> remove(const LogicalVolume& object, DeleteMode removal) override {

@@ -38,6 +38,11 @@ std::string size_patch(const LogicalVolume& object, api::Quantity size,
        {"spec", {{"size", api::format_quantity(size)}}}});
 }
 
+std::string limits_patch(const LogicalVolume& object, const std::string& limits) {
+  return to_body({{"metadata", {{"resourceVersion", object.resource_version}}},
+                  {"spec", {{"ioLimits", limits}}}});
+}
+
 std::string removal_body(const LogicalVolume& object, DeleteMode removal) {
   json preconditions{{"uid", object.uid}};
   if (removal == DeleteMode::kIfUnchanged)

@@ -20,6 +20,9 @@ namespace lvmd::controller {
 [[nodiscard]] std::string size_patch(const api::LogicalVolume& object, api::Quantity size,
                                      const std::string& annotation, const std::string& timestamp);
 
+// Like size_patch(), for spec.ioLimits.
+[[nodiscard]] std::string limits_patch(const api::LogicalVolume& object, const std::string& limits);
+
 // Returns the body of a DELETE. The API server responds with 409 if the preconditions fail.
 [[nodiscard]] std::string removal_body(const api::LogicalVolume& object, DeleteMode removal);
 

@@ -3,12 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 #include <vector>
 
+#include "csi_controller/service/placement.hpp"
 #include "csi_controller/service/waiter.hpp"
 #include "lib/api/condition.hpp"
+#include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
 
 namespace lvmd::controller {
@@ -31,6 +34,36 @@ std::string time_of_request() {
   text.pop_back();  // the Z
   return fmt::format("{}.{:06}Z", text,
                      std::chrono::duration_cast<std::chrono::microseconds>(now - second).count());
+}
+
+Result<LogicalVolume> request_limits(ObjectStore& store, LogicalVolume object,
+                                     const ParameterMap& parameters, const Waiter& waiter) {
+  for (;;) {
+    const IoLimits before =
+        parse_io_limits("spec.ioLimits", object.spec.io_limits).value_or(IoLimits{});
+    ASSIGN_OR_RETURN(const auto limits, modified(before, parameters));
+    if (limits == before) return object;
+    const std::string& node = object.spec.node_name;
+    RETURN_IF_ERROR(check_features(store.nodes().find(node).value_or(StorageNode{.name = node}),
+                                   std::array{feature::kIoLimits}));
+    auto requested = store.set_io_limits(object, to_string(limits));
+    if (requested || requested.error().code != Code::kAborted) return requested;
+    RETURN_IF_ERROR(waiter.check("its IO limits could not be changed"));
+    ASSIGN_OR_RETURN(auto again, store.read(object.key.name));
+    if (again.uid != object.uid) return not_found("volume_id", object.uid, "volume");
+    object = std::move(again);
+  }
+}
+
+// The reconciler sets the limits before the condition Resized [R-ATTR-2].
+RequestOutcome modification_outcome(const LogicalVolume& object) {
+  if (object.status.observed_generation < object.generation) return std::nullopt;
+  // Not a final error, because the reconciler keeps trying.
+  if (object.status.code != 0) return fail(Code::kUnavailable, "{}", object.status.message);
+  const api::Condition* const done =
+      api::find_condition(object.status.conditions, api::kResizedType);
+  if (done != nullptr && done->status == api::kTrue) return Status{};
+  return std::nullopt;
 }
 
 Result<LogicalVolume> request_size(ObjectStore& store, LogicalVolume object, Quantity size,
@@ -133,6 +166,20 @@ Result<LogicalVolume> expand_volume(ObjectStore& store, LogicalVolume object, Qu
     // The earlier failure was cleared, so even an identical failure now belongs to this request.
     if (current.status.code == 0) before = current;
   }
+}
+
+Status modify_volume(ObjectStore& store, LogicalVolume object,
+                     const ParameterMap& mutable_parameters, const CallLimit& limit) {
+  Waiter waiter{store, object.key.name, limit};
+  ASSIGN_OR_RETURN(auto current,
+                   request_limits(store, std::move(object), mutable_parameters, waiter));
+  while (!current.spec.io_limits.empty()) {
+    if (auto outcome = modification_outcome(current)) return *outcome;
+    ASSIGN_OR_RETURN(auto report, waiter.next(current));
+    if (!report || report->uid != current.uid) return not_found("volume_id", current.uid, "volume");
+    current = std::move(*report);
+  }
+  return {};
 }
 
 Status remove(ObjectStore& store, const LogicalVolume& object, const CallLimit& limit) {

@@ -29,6 +29,10 @@ namespace lvmd::controller {
                                                        api::LogicalVolume object,
                                                        api::Quantity size, const CallLimit& limit);
 
+// Requests the IO limits of a VolumeAttributesClass, and waits until the node has set them.
+[[nodiscard]] Status modify_volume(ObjectStore& store, api::LogicalVolume object,
+                                   const ParameterMap& mutable_parameters, const CallLimit& limit);
+
 // Deletes the object and waits until it is gone. Succeeds if it was already gone.
 [[nodiscard]] Status remove(ObjectStore& store, const api::LogicalVolume& object,
                             const CallLimit& limit);

@@ -113,7 +113,7 @@ grpc::Status ControllerService::ControllerGetCapabilities(
          {Rpc::CREATE_DELETE_VOLUME, Rpc::LIST_VOLUMES, Rpc::GET_CAPACITY,
           Rpc::CREATE_DELETE_SNAPSHOT, Rpc::LIST_SNAPSHOTS, Rpc::CLONE_VOLUME, Rpc::EXPAND_VOLUME,
           Rpc::VOLUME_CONDITION, Rpc::GET_VOLUME, Rpc::SINGLE_NODE_MULTI_WRITER, Rpc::GET_SNAPSHOT,
-          Rpc::GET_VOLUME_HEALTH, Rpc::LIST_VOLUME_HEALTH})
+          Rpc::GET_VOLUME_HEALTH, Rpc::LIST_VOLUME_HEALTH, Rpc::MODIFY_VOLUME})
       add(type);
     if (options_.attach_required)
       for (const auto type : {Rpc::PUBLISH_UNPUBLISH_VOLUME, Rpc::LIST_VOLUMES_PUBLISHED_NODES})
@@ -127,6 +127,13 @@ grpc::Status ControllerService::ControllerExpandVolume(
     csi_v1::ControllerExpandVolumeResponse* response) {
   return run(*context, about("ControllerExpandVolume", request->volume_id()),
              [&](const CallLimit& limit) { return handle(*request, *response, store_, limit); });
+}
+
+grpc::Status ControllerService::ControllerModifyVolume(
+    grpc::ServerContext* context, const csi_v1::ControllerModifyVolumeRequest* request,
+    csi_v1::ControllerModifyVolumeResponse* /*response*/) {
+  return run(*context, about("ControllerModifyVolume", request->volume_id()),
+             [&](const CallLimit& limit) { return handle(*request, store_, limit); });
 }
 
 grpc::Status ControllerService::ControllerGetVolume(

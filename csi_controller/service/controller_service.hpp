@@ -50,6 +50,9 @@ class ControllerService final : public csi_v1::Controller::Service {
   grpc::Status ControllerExpandVolume(grpc::ServerContext* context,
                                       const csi_v1::ControllerExpandVolumeRequest* request,
                                       csi_v1::ControllerExpandVolumeResponse* response) override;
+  grpc::Status ControllerModifyVolume(grpc::ServerContext* context,
+                                      const csi_v1::ControllerModifyVolumeRequest* request,
+                                      csi_v1::ControllerModifyVolumeResponse* response) override;
   grpc::Status ControllerGetVolume(grpc::ServerContext* context,
                                    const csi_v1::ControllerGetVolumeRequest* request,
                                    csi_v1::ControllerGetVolumeResponse* response) override;

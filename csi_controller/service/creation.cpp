@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
+#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
@@ -145,12 +147,15 @@ bool needs_first_node(ObjectStore& store, const VolumeRequest& request) {
 
 Result<std::string> place(ObjectStore& store, const VolumeRequest& request, api::Quantity size) {
   const std::string& device_class = request.parameters.device_class;
+  const auto features = request.parameters.features();
+  size.value += std::min(request.parameters.overhead(),
+                         std::numeric_limits<std::int64_t>::max() - size.value);
   if (request.prefers_first) {
-    auto first =
-        choose_node(std::vector{request.permitted->front()}, store.nodes(), device_class, size);
+    auto first = choose_node(std::vector{request.permitted->front()}, store.nodes(), device_class,
+                             size, features);
     if (first || needs_first_node(store, request)) return first;
   }
-  return choose_node(request.permitted, store.nodes(), device_class, size);
+  return choose_node(request.permitted, store.nodes(), device_class, size, features);
 }
 
 bool is_misplaced(ObjectStore& store, const VolumeRequest& request, const LogicalVolume& object) {
@@ -177,6 +182,8 @@ Result<NewObject> plan_volume(ObjectStore& store, const VolumeRequest& request) 
                   "the source is on node {}, which accessibility_requirements does not permit: "
                   "a clone must be on the node of its source",
                   node);
+    RETURN_IF_ERROR(check_features(store.nodes().find(node).value_or(StorageNode{.name = node}),
+                                   request.parameters.features()));
     return desired_volume(request, node, size);
   }
   ASSIGN_OR_RETURN(const auto node, place(store, request, size));

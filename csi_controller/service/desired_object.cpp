@@ -11,6 +11,7 @@
 
 #include "csi_controller/service/placement.hpp"
 #include "lib/api/names.hpp"
+#include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
 
 namespace lvmd::controller {
@@ -76,7 +77,16 @@ constexpr std::string_view kDeviceClass = "device-class";
 constexpr std::string_view kOptionClass = "lvcreate-option-class";
 constexpr std::string_view kMode = "snapshotMode";
 constexpr std::string_view kOnline = "online";
-constexpr std::array kVolumeKeys{kDeviceClass, kOptionClass};
+constexpr std::string_view kEncrypted = "encrypted";
+constexpr std::string_view kMkfsClass = "mkfs-option-class";
+constexpr std::array kVolumeKeys{kDeviceClass,
+                                 kOptionClass,
+                                 kEncrypted,
+                                 kMkfsClass,
+                                 kIoLimitKinds[0].parameter,
+                                 kIoLimitKinds[1].parameter,
+                                 kIoLimitKinds[2].parameter,
+                                 kIoLimitKinds[3].parameter};
 // The reconciler reads the two storage keys directly from the VolumeSnapshotClass.
 constexpr std::array<std::string_view, 3> kSnapshotKeys{kMode, "snapshotStorageName",
                                                         "snapshotStorageNamespace"};
@@ -114,6 +124,15 @@ std::string value_or_empty(OwnParameters& parameters, std::string_view key) {
   return found == parameters.end() ? std::string{} : std::move(found->second);
 }
 
+Result<IoLimits> with_parameters(IoLimits limits, const OwnParameters& parameters) {
+  for (const IoLimitKind& kind : kIoLimitKinds)
+    if (const auto found = parameters.find(kind.parameter); found != parameters.end()) {
+      ASSIGN_OR_RETURN(limits.*kind.member,
+                       api::parse_io_limit(kind, "parameter " + found->first, found->second));
+    }
+  return limits;
+}
+
 // csi-provisioner adds these parameters if it runs with --extra-create-metadata.
 std::string claim_in(const ParameterMap& parameters) {
   const auto space = parameters.find("csi.storage.k8s.io/pvc/namespace");
@@ -127,9 +146,42 @@ std::string claim_in(const ParameterMap& parameters) {
 
 Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters) {
   ASSIGN_OR_RETURN(auto found, read(parameters, kVolumeKeys));
+  const std::string encrypted = value_or_empty(found, kEncrypted);
+  if (found.contains(kEncrypted) && encrypted != "true" && encrypted != "false")
+    return fail(Code::kInvalidArgument, "parameter {} is \"{}\": use \"true\" or \"false\"",
+                kEncrypted, encrypted)
+        .about("parameters", kEncrypted);
+  ASSIGN_OR_RETURN(const auto limits, with_parameters({}, found));
   return VolumeParameters{.device_class = value_or_empty(found, kDeviceClass),
                           .lvcreate_option_class = value_or_empty(found, kOptionClass),
-                          .claim = claim_in(parameters)};
+                          .claim = claim_in(parameters),
+                          .encrypted = encrypted == "true",
+                          .mkfs_option_class = value_or_empty(found, kMkfsClass),
+                          .io_limits = limits};
+}
+
+std::vector<std::string_view> VolumeParameters::features() const {
+  std::vector<std::string_view> names;
+  if (encrypted) names.push_back(feature::kEncryption);
+  if (!io_limits.is_unlimited()) names.push_back(feature::kIoLimits);
+  if (!mkfs_option_class.empty()) names.push_back(feature::kMkfsOptions);
+  return names;
+}
+
+std::int64_t VolumeParameters::overhead() const {
+  return encrypted ? std::int64_t{feature::kLuksHeaderBytes} : 0;
+}
+
+Result<IoLimits> modified(IoLimits limits, const ParameterMap& mutable_parameters) {
+  for (const auto& [key, value] : mutable_parameters)
+    if (std::ranges::count(kIoLimitKinds, own_part(key).value_or(""), &IoLimitKind::parameter) == 0)
+      return fail(Code::kInvalidArgument,
+                  "mutable parameter {} is unknown: use topolvm.io/read-bytes-per-second, "
+                  "write-bytes-per-second, read-iops or write-iops",
+                  key)
+          .about("mutable_parameters", key);
+  ASSIGN_OR_RETURN(const auto found, read(mutable_parameters, kVolumeKeys));
+  return with_parameters(limits, found);
 }
 
 Result<bool> wants_online_snapshot(const ParameterMap& parameters) {
@@ -204,6 +256,14 @@ Result<Quantity> size_for(const VolumeRequest& request) {
 }
 
 Status check_source(const VolumeRequest& request) {
+  if (const bool encrypted = request.parameters.encrypted;
+      request.source && request.source->spec.encryption.empty() == encrypted)
+    return fail(Code::kInvalidArgument,
+                "the source is {0}, but the StorageClass is {1}: a copy has the bytes of its "
+                "source, so use a StorageClass that is {0}",
+                encrypted ? "not encrypted" : "encrypted",
+                encrypted ? "encrypted" : "not encrypted")
+        .about("parameters", kEncrypted);
   if (can_use_any_node(request)) return {};
   const std::string& requested = request.parameters.device_class;
   const std::string& existing = request.source->spec.device_class;
@@ -227,6 +287,10 @@ NewObject desired_volume(const VolumeRequest& request, const std::string& node, 
                .lvcreate_option_class = request.parameters.lvcreate_option_class,
                .source = source,
                .access_type = source.empty() ? std::string{} : std::string{kReadWrite}}};
+  if (request.parameters.encrypted) object.spec.encryption = feature::kLuks2;
+  object.spec.mkfs_option_class = request.parameters.mkfs_option_class;
+  if (!request.parameters.io_limits.is_unlimited())
+    object.spec.io_limits = to_string(request.parameters.io_limits);
   if (!request.parameters.claim.empty())
     object.annotations[std::string{api::kClaimAnnotation}] = request.parameters.claim;
   return object;
@@ -240,7 +304,8 @@ NewObject desired_snapshot(const SnapshotRequest& request) {
                             .size = api::format_quantity(size_of(source)),
                             .device_class = source.spec.device_class,
                             .source = source.key.name,
-                            .access_type = std::string{kReadOnly}}};
+                            .access_type = std::string{kReadOnly},
+                            .encryption = source.spec.encryption}};
   object.annotations[kSourceVolumeAnnotation] = source.status.volume_id;
   if (request.is_online) object.annotations[kSnapshotModeAnnotation] = kOnlineMode;
   return object;
@@ -259,6 +324,12 @@ Status check_matches_request(const LogicalVolume& object, const VolumeRequest& r
     return differs(object.key, fmt::format("its lvcreate option class is {}, not {}",
                                            quoted(spec.lvcreate_option_class),
                                            quoted(request.parameters.lvcreate_option_class)));
+  if (spec.encryption.empty() == request.parameters.encrypted)
+    return differs(object.key, spec.encryption.empty() ? "it is not encrypted" : "it is encrypted");
+  if (spec.mkfs_option_class != request.parameters.mkfs_option_class)
+    return differs(object.key, fmt::format("its mkfs option class is {}, not {}",
+                                           quoted(spec.mkfs_option_class),
+                                           quoted(request.parameters.mkfs_option_class)));
   if (const Quantity size = size_of(object); !request.range.contains(size))
     return differs(object.key,
                    fmt::format("its size {} is not in the range from {} to {} (0: no limit)",

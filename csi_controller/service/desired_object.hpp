@@ -12,6 +12,7 @@
 #include "csi_controller/service/driver.hpp"
 #include "lib/api/logical_volume.hpp"
 #include "lib/api/quantity.hpp"
+#include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 
 namespace lvmd::controller {
@@ -47,12 +48,24 @@ struct VolumeParameters {
   std::string lvcreate_option_class{};
   // "NAMESPACE/NAME", or empty if the parameters name no valid claim [C-OBJ-7].
   std::string claim{};
+  bool encrypted = false;
+  std::string mkfs_option_class{};
+  IoLimits io_limits{};
+
+  // The features that the node must have [C-ATTR-2].
+  [[nodiscard]] std::vector<std::string_view> features() const;
+  // The space that a volume needs beyond its size.
+  [[nodiscard]] std::int64_t overhead() const;
 };
 
 // Parses StorageClass parameters, and the claim that csi-provisioner adds to them. Returns
 // InvalidArgument if a key with the prefix "topolvm.io/" or "topolvm.cybozu.com/" is unknown, or
 // has a different value under each prefix. Ignores other keys.
 [[nodiscard]] Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters);
+
+// Returns `limits` with the changes that the parameters of a VolumeAttributesClass request. Returns
+// InvalidArgument for any other key, whatever its prefix [C-ATTR-3].
+[[nodiscard]] Result<IoLimits> modified(IoLimits limits, const ParameterMap& mutable_parameters);
 
 // Returns true if the VolumeSnapshotClass parameters request an online snapshot, which is backed up
 // to a repository (docs/internals/reconciler.md, section 12). Fails like parse_volume_parameters().
@@ -114,7 +127,8 @@ struct SnapshotRequest {
 // Applies wanted_size() to the request.
 [[nodiscard]] Result<api::Quantity> size_for(const VolumeRequest& request);
 
-// Returns InvalidArgument if a clone requests a different device class than its source has.
+// Returns InvalidArgument if a clone requests a different device class than its source has, or if
+// only one of the volume and its source is encrypted.
 [[nodiscard]] Status check_source(const VolumeRequest& request);
 
 [[nodiscard]] NewObject desired_volume(const VolumeRequest& request, const std::string& node,

@@ -25,6 +25,8 @@ struct StorageNode {
 };
 
 inline constexpr std::string_view kDefaultClass = "00default";
+// `capacities` has this prefix, followed by its name, for each feature of the node's lvmd.
+inline constexpr std::string_view kFeatureKey = "00feature-";
 
 // Thread-safe.
 class NodeCache {

@@ -87,6 +87,10 @@ class ObjectStore {
                                                             api::Quantity size,
                                                             const std::string& timestamp) = 0;
 
+  // Sets spec.ioLimits. Fails like set_size().
+  [[nodiscard]] virtual Result<api::LogicalVolume> set_io_limits(const api::LogicalVolume& object,
+                                                                 const std::string& limits) = 0;
+
   // Deletes the object. Returns it while finalizers keep it, and nullopt once it is gone. Returns
   // NotFound if it was already gone, and Aborted if the precondition fails.
   [[nodiscard]] virtual Result<ObjectOrDeleted> remove(const api::LogicalVolume& object,

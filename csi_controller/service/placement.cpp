@@ -44,6 +44,16 @@ std::optional<std::int64_t> capacity_of(const StorageNode& node, std::string_vie
   return std::max<std::int64_t>(found->second, 0);
 }
 
+Status check_features(const StorageNode& node, Features features) {
+  for (const std::string_view name : features)
+    if (!node.capacities.contains(fmt::format("{}{}", kFeatureKey, name)))
+      return fail(
+          Code::kFailedPrecondition,
+          "node {} does not advertise the feature {}: upgrade lvmd and lvmd-reconciler there",
+          node.name, name);
+  return {};
+}
+
 Result<std::optional<std::vector<std::string>>> permitted_nodes(
     const csi_v1::TopologyRequirement& requirement, const std::string& topology_key) {
   if (requirement.preferred().empty() && requirement.requisite().empty()) return std::nullopt;
@@ -69,10 +79,15 @@ bool permits(const std::optional<std::vector<std::string>>& permitted, const std
 
 Result<std::string> choose_node(const std::optional<std::vector<std::string>>& permitted,
                                 const NodeCache& nodes, const std::string& device_class,
-                                api::Quantity size) {
+                                api::Quantity size, Features features) {
   std::string best;
+  Status supported;
   std::int64_t most = -1;
   const auto consider = [&](const StorageNode& node) {
+    if (auto has_all = check_features(node, features); !has_all) {
+      supported = std::move(has_all);
+      return;
+    }
     if (const auto capacity = capacity_of(node, device_class); capacity && *capacity > most) {
       best = node.name;
       most = *capacity;
@@ -85,6 +100,8 @@ Result<std::string> choose_node(const std::optional<std::vector<std::string>>& p
       if (const auto node = nodes.find(*name)) consider(*node);
   }
   if (most >= size.value) return best;
+  if (best.empty() && !supported)
+    return fail(Code::kResourceExhausted, "{}", supported.error().message);
   if (best.empty())
     return fail(Code::kResourceExhausted, "none of {} has {}", text_of(permitted),
                 text_of(device_class))
@@ -99,9 +116,10 @@ Result<std::string> choose_node(const std::optional<std::vector<std::string>>& p
 }
 
 FreeCapacity free_capacity(const std::optional<std::string>& node, const NodeCache& nodes,
-                           const std::string& device_class) {
+                           const std::string& device_class, Features features) {
   FreeCapacity free;
   const auto add = [&](const StorageNode& one) {
+    if (!check_features(one, features)) return;
     const std::int64_t capacity = capacity_of(one, device_class).value_or(0);
     // A node can report any number.
     free.total += std::min(capacity, std::numeric_limits<std::int64_t>::max() - free.total);

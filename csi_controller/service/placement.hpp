@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,11 @@ namespace lvmd::controller {
 [[nodiscard]] std::optional<std::int64_t> capacity_of(const StorageNode& node,
                                                       std::string_view device_class);
 
+using Features = std::span<const std::string_view>;
+
+// Returns FailedPrecondition, naming the feature, unless the node advertises all [C-ATTR-2].
+[[nodiscard]] Status check_features(const StorageNode& node, Features features);
+
 // Returns the distinct nodes that the requirement permits, with the preferred ones first, or
 // nullopt if it permits every node. A preferred node must also be requisite, if any node is.
 // Returns InvalidArgument if no segment has `topology_key`.
@@ -32,7 +38,7 @@ namespace lvmd::controller {
 // node is permitted. Returns ResourceExhausted if none fits, so that the pod is rescheduled.
 [[nodiscard]] Result<std::string> choose_node(
     const std::optional<std::vector<std::string>>& permitted, const NodeCache& nodes,
-    const std::string& device_class, api::Quantity size);
+    const std::string& device_class, api::Quantity size, Features features = {});
 
 struct FreeCapacity {
   // The sum over all nodes, in bytes.
@@ -41,8 +47,10 @@ struct FreeCapacity {
   std::int64_t largest = 0;
 };
 
-// Covers all nodes if `node` is nullopt. An unknown node or device class has a capacity of 0.
+// Covers all nodes if `node` is nullopt. An unknown node or device class has a capacity of 0, and
+// so has a node that lacks one of `features`.
 [[nodiscard]] FreeCapacity free_capacity(const std::optional<std::string>& node,
-                                         const NodeCache& nodes, const std::string& device_class);
+                                         const NodeCache& nodes, const std::string& device_class,
+                                         Features features = {});
 
 }  // namespace lvmd::controller

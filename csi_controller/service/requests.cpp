@@ -29,11 +29,11 @@ Result<VolumeRequest> check(const csi_v1::CreateVolumeRequest& request, ObjectSt
                             const Driver& driver) {
   ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
   RETURN_IF_ERROR(check_capabilities(request.volume_capabilities(), driver));
-  if (!request.mutable_parameters().empty())
-    return fail(Code::kInvalidArgument,
-                "mutable_parameters are not supported: do not use a VolumeAttributesClass");
+
   ASSIGN_OR_RETURN(auto range, parse_range(request.capacity_range()));
   ASSIGN_OR_RETURN(auto parameters, parse_volume_parameters(request.parameters()));
+  ASSIGN_OR_RETURN(parameters.io_limits,
+                   modified(parameters.io_limits, request.mutable_parameters()));
   ASSIGN_OR_RETURN(auto permitted,
                    permitted_nodes(request.accessibility_requirements(), driver.topology_key()));
   VolumeRequest checked{.key = {.group = driver.group(), .name = std::move(name)},
@@ -93,8 +93,16 @@ Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
   ASSIGN_OR_RETURN(const auto size, wanted_size(range, std::nullopt));
   ASSIGN_OR_RETURN(const auto grown, expand_volume(store, object, size, limit));
   response.set_capacity_bytes(size_of(grown).value);
-  response.set_node_expansion_required(!request.volume_capability().has_block());
+  response.set_node_expansion_required(!request.volume_capability().has_block() ||
+                                       !grown.spec.encryption.empty());
   return {};
+}
+
+Status handle(const csi_v1::ControllerModifyVolumeRequest& request, ObjectStore& store,
+              const CallLimit& limit) {
+  RETURN_IF_ERROR(modified({}, request.mutable_parameters()));
+  ASSIGN_OR_RETURN(auto object, find_volume(store, request.volume_id()));
+  return modify_volume(store, std::move(object), request.mutable_parameters(), limit);
 }
 
 Status handle(const csi_v1::ValidateVolumeCapabilitiesRequest& request,
@@ -108,7 +116,12 @@ Status handle(const csi_v1::ValidateVolumeCapabilitiesRequest& request,
     response.set_message(checked.error().message);
     return {};
   }
+  if (const auto limits = modified({}, request.mutable_parameters()); !limits) {
+    response.set_message(limits.error().message);
+    return {};
+  }
   auto& confirmed = *response.mutable_confirmed();
+  *confirmed.mutable_mutable_parameters() = request.mutable_parameters();
   *confirmed.mutable_volume_context() = request.volume_context();
   *confirmed.mutable_volume_capabilities() = request.volume_capabilities();
   *confirmed.mutable_parameters() = request.parameters();
@@ -125,7 +138,10 @@ Status handle(const csi_v1::GetCapacityRequest& request, csi_v1::GetCapacityResp
     // No node has the empty name.
     node = segment == segments.end() ? std::string{} : segment->second;
   }
-  FreeCapacity free = free_capacity(node, store.nodes(), parameters.device_class);
+  FreeCapacity free =
+      free_capacity(node, store.nodes(), parameters.device_class, parameters.features());
+  for (std::int64_t* const bytes : {&free.total, &free.largest})
+    *bytes -= std::min(*bytes, parameters.overhead());
   const auto& capabilities = request.volume_capabilities();
   if (!capabilities.empty() && !check_capabilities(capabilities, driver)) free = {};
   response.set_available_capacity(free.total);

@@ -18,6 +18,8 @@ namespace lvmd::controller {
 [[nodiscard]] Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
                             csi_v1::ControllerExpandVolumeResponse& response, ObjectStore& store,
                             const CallLimit& limit);
+[[nodiscard]] Status handle(const csi_v1::ControllerModifyVolumeRequest& request,
+                            ObjectStore& store, const CallLimit& limit);
 [[nodiscard]] Status handle(const csi_v1::ValidateVolumeCapabilitiesRequest& request,
                             csi_v1::ValidateVolumeCapabilitiesResponse& response,
                             ObjectStore& store, const Driver& driver);

@@ -22,6 +22,13 @@ device-classes:
       name: pool0
       # The sizes of all volumes together may be this multiple of the pool's size.
       overprovision-ratio: 5.0
+      # With this key lvmd extends the pool as it fills.
+      #autoextend: {threshold-percent: 70, step: 20%, reserve: 1Gi}
+
+# Arguments of mkfs, which a StorageClass or lvmctl selects by name.
+#mkfs-option-classes:
+#  - name: small-files
+#    ext4: ["-i", "4096"]
 
 # With this key lvmd is the CSI driver of a Kubernetes node. It also needs lvmd-csi.socket.
 #csi:

@@ -41,6 +41,8 @@ struct Capacity {
   std::map<std::string, std::uint64_t> classes{};
   // The size and the usage of the same classes, for the metrics.
   std::map<std::string, ClassSpace> space{};
+  // The optional features of volumes that lvmd has (lib/base/features.hpp).
+  std::set<std::string> features{};
 
   friend bool operator==(const Capacity&, const Capacity&) = default;
 };
@@ -70,6 +72,8 @@ struct UnusableClass {
 struct GroupCondition {
   bool is_serving = false;
   std::uint32_t degraded_volumes = 0;
+  std::uint32_t blocked_pools = 0;
+  std::uint32_t unenforced_volumes = 0;
 };
 
 // All volumes on the node, as lvmd lists them.

@@ -79,6 +79,11 @@ struct VolumeSpec {
   std::string access_type{};
   // Older objects name a volume group instead of a device class [R-OBJ-17].
   std::string vg_name{};
+  // "luks2" or empty [R-ATTR-1].
+  std::string encryption{};
+  std::string mkfs_option_class{};
+  // As parse_io_limits() reads it. If empty, the reconciler leaves the limits alone [R-ATTR-2].
+  std::string io_limits{};
   // Only in the directory store.
   std::optional<BackupSpec> backup{};
   std::optional<RestoreSpec> restore_from{};

@@ -161,4 +161,17 @@ std::string format_quantity(Quantity bytes) {
   return fmt::format("{}{}i", value, kBinaryUnits[steps - 1]);
 }
 
+Result<std::uint64_t> parse_io_limit(const IoLimitKind& kind, std::string_view field,
+                                     std::string_view text) {
+  if (text == kNoIoLimits) return 0;
+  const auto value = static_cast<std::uint64_t>(parse_quantity(text).value_or(Quantity{}).value);
+  if (value >= kind.min && value <= kind.max) return value;
+  const auto shown = [](std::uint64_t limit) {
+    return format_quantity({static_cast<std::int64_t>(limit)});
+  };
+  return fail(Code::kInvalidArgument, "{} is \"{}\": use a quantity from {} to {}, or \"{}\"",
+              field, text, shown(kind.min), shown(kind.max), kNoIoLimits)
+      .about(field, text);
+}
+
 }  // namespace lvmd::inline api

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 
 namespace lvmd::inline api {
@@ -31,5 +32,10 @@ inline constexpr std::int64_t kBlockSize = 4096;
 
 // Uses the largest suffix from Ki to Ei that divides the value, or no suffix [R-QTY-4].
 [[nodiscard]] std::string format_quantity(Quantity bytes);
+
+// Parses one IO limit as a person writes it: a quantity, or "unlimited" for 0. Returns
+// InvalidArgument, naming `field`, if it is out of range.
+[[nodiscard]] Result<std::uint64_t> parse_io_limit(const IoLimitKind& kind, std::string_view field,
+                                                   std::string_view text);
 
 }  // namespace lvmd::inline api

@@ -6,6 +6,7 @@ base = static_library(
   'error.cpp',
   'failpoint.cpp',
   'files.cpp',
+  'io_limits.cpp',
   'log.cpp',
   'process.cpp',
   'run_program.cpp',

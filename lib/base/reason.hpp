@@ -13,7 +13,7 @@ inline constexpr std::string_view kInvalidTag = "INVALID_TAG";
 inline constexpr std::string_view kTooManyTags = "TOO_MANY_TAGS";
 inline constexpr std::string_view kInvalidSize = "INVALID_SIZE";
 inline constexpr std::string_view kInvalidAccessType = "INVALID_ACCESS_TYPE";
-// lvmd.yaml has no such lvcreate option class.
+// lvmd.yaml has no such lvcreate or mkfs option class.
 inline constexpr std::string_view kUnknownOptionClass = "UNKNOWN_OPTION_CLASS";
 inline constexpr std::string_view kUnknownDeviceClass = "UNKNOWN_DEVICE_CLASS";
 // A snapshot was requested in a device class without a thin pool.
@@ -68,6 +68,8 @@ inline constexpr std::string_view kPublishedElsewhere = "PUBLISHED_ELSEWHERE";
 inline constexpr std::string_view kMountDiffers = "MOUNT_DIFFERS";
 inline constexpr std::string_view kMountRefused = "MOUNT_REFUSED";
 inline constexpr std::string_view kMountBusy = "MOUNT_BUSY";
+// The passphrase of an encrypted volume is missing or does not open it.
+inline constexpr std::string_view kWrongPassphrase = "WRONG_PASSPHRASE";
 inline constexpr std::string_view kNotMounted = "NOT_MOUNTED";
 inline constexpr std::string_view kMountReadOnly = "MOUNT_READ_ONLY";
 // The kernel refuses to expand the file system.

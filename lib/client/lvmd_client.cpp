@@ -9,6 +9,8 @@
 #include "lvmd.grpc.pb.h"
 #include "lvmd/v1/mount.grpc.pb.h"
 #include "lvmd/v1/owner.grpc.pb.h"
+#include "lvmd/v1/status.grpc.pb.h"
+#include "lvmd/v1/volume.grpc.pb.h"
 
 namespace lvmd::client {
 namespace {
@@ -95,8 +97,17 @@ Inventory to_inventory(const v1::ListVolumesResponse& all) {
                                  .owner = volume.owner()});
   for (const v1::GroupCondition& group : all.group_conditions())
     inventory.groups[group.volume_group()] = {.is_serving = group.serving(),
-                                              .degraded_volumes = group.degraded_volumes()};
+                                              .degraded_volumes = group.degraded_volumes(),
+                                              .blocked_pools = group.blocked_pools(),
+                                              .unenforced_volumes = group.unenforced_volumes()};
   return inventory;
+}
+
+template <typename Response>
+Result<Response> needing(std::string_view feature, Result<Response> called) {
+  if (called || called.error().code != Code::kUnimplemented) return called;
+  return fail(Code::kFailedPrecondition, "the lvmd of this node does not support {}: upgrade it",
+              feature);
 }
 
 class LvmdClient final : public VolumeService {
@@ -162,13 +173,27 @@ class LvmdClient final : public VolumeService {
 
   Result<Quantity> create(const VolumeName& volume, const std::string& option_class, Quantity size,
                           const std::string& owner, const std::string& restore,
-                          const std::string& claim) override {
+                          const std::string& claim, const VolumeFormat& format) override {
+    const Connection::Metadata metadata{
+        {kOwnerKey, owner}, {kRestoreKey, restore}, {kClaimKey, claim}};
+    if (format.encrypted || !format.mkfs_option_class.empty()) {
+      auto request = make_volume_request<v1::CreateVolumeRequest>(volume);
+      request.set_lvcreate_option_class(option_class);
+      request.set_size_bytes(size.value);
+      request.set_encrypted(format.encrypted);
+      request.set_mkfs_option_class(format.mkfs_option_class);
+      ASSIGN_OR_RETURN(
+          const auto created,
+          needing("encryption and mkfs options",
+                  lvmd_.call(*lvmd_.stub<v1::VolumeService>(),
+                             &v1::VolumeService::Stub::CreateVolume, request, metadata)));
+      return Quantity{created.size_bytes()};
+    }
     auto request = make_volume_request<proto::CreateLVRequest>(volume);
     request.set_lvcreate_option_class(option_class);
     request.set_size_bytes(size.value);
     ASSIGN_OR_RETURN(const auto created,
-                     lvmd_.call(*volumes_, &Volumes::CreateLV, request,
-                                {{kOwnerKey, owner}, {kRestoreKey, restore}, {kClaimKey, claim}}));
+                     lvmd_.call(*volumes_, &Volumes::CreateLV, request, metadata));
     return Quantity{created.volume().size_bytes()};
   }
 
@@ -200,6 +225,14 @@ class LvmdClient final : public VolumeService {
     });
   }
 
+  Status set_io_limits(const VolumeName& volume, const std::string& limits) override {
+    auto request = make_volume_request<v1::SetIoLimitsRequest>(volume);
+    request.set_io_limits(limits);
+    return status_of(
+        needing("IO limits", lvmd_.call(*lvmd_.stub<v1::VolumeService>(),
+                                        &v1::VolumeService::Stub::SetIoLimits, request)));
+  }
+
   Status set_owner(const VolumeName& volume, const std::string& owner) override {
     auto request = make_volume_request<v1::SetOwnerRequest>(volume);
     request.set_owner(owner);
@@ -212,9 +245,16 @@ class LvmdClient final : public VolumeService {
   }
 
   Status watch(const CapacityCallback& callback) override {
+    // The stream ends when lvmd is replaced, so its features are read once for each stream.
+    std::optional<std::set<std::string>> known;
     return lvmd_.watch_stream<proto::WatchResponse>(
         [&](grpc::ClientContext& context) { return groups_->Watch(&context, proto::Empty{}); },
-        [&](const proto::WatchResponse& state) { callback(to_capacity(state)); });
+        [&](const proto::WatchResponse& state) {
+          if (!known) known = features();
+          Capacity capacity = to_capacity(state);
+          if (known) capacity.features = *known;
+          callback(capacity);
+        });
   }
 
   void cancel() override { lvmd_.cancel_all(); }
@@ -228,6 +268,15 @@ class LvmdClient final : public VolumeService {
   static Status status_of(const Result<Response>& called) {
     RETURN_IF_ERROR(called);
     return {};
+  }
+
+  // Returns nullopt if lvmd does not respond.
+  std::optional<std::set<std::string>> features() {
+    const auto node = lvmd_.call(*lvmd_.stub<v1::StatusService>(),
+                                 &v1::StatusService::Stub::GetStatus, v1::GetStatusRequest{});
+    if (node) return std::set<std::string>{node->features().begin(), node->features().end()};
+    if (node.error().code == Code::kUnimplemented) return std::set<std::string>{};
+    return std::nullopt;
   }
 
   // Returns nullopt if lvmd has no OwnerService.

@@ -19,6 +19,12 @@ struct VolumeName {
   std::string device_class;
 };
 
+// The optional properties of a new volume (protos/lvmd/v1/volume.proto).
+struct VolumeFormat {
+  bool encrypted = false;
+  std::string mkfs_option_class{};
+};
+
 // A usable device class and its volume group.
 struct ClassVolumeGroup {
   std::string device_class;
@@ -53,12 +59,14 @@ class VolumeService {
   // Returns the actual size. `option_class` names an lvcreate option class. `owner` identifies the
   // caller in an LVM tag of the new volume. `restore` is the ID of a restore that must fill the
   // volume before a pod can use it. `claim` is "NAMESPACE/NAME" for the claim tag. All four may be
-  // empty. TopoLVM's lvmd ignores the last three.
+  // empty. TopoLVM's lvmd ignores the last three. Returns FailedPrecondition, and creates nothing,
+  // if lvmd is too old for `format`.
   [[nodiscard]] virtual Result<Quantity> create(const VolumeName& volume,
                                                 const std::string& option_class, Quantity size,
                                                 const std::string& owner,
                                                 const std::string& restore,
-                                                const std::string& claim = {}) = 0;
+                                                const std::string& claim = {},
+                                                const VolumeFormat& format = {}) = 0;
 
   // Like create(), for a snapshot of the volume `source`. `access_type` is "ro" or "rw".
   [[nodiscard]] virtual Result<Quantity> create_snapshot(const VolumeName& volume,
@@ -73,6 +81,10 @@ class VolumeService {
   // Expands the mounted file system of the volume [P-MOUNT-16]. Returns FailedPrecondition if there
   // is none. Returns DeadlineExceeded after 10 s, while lvmd continues.
   [[nodiscard]] virtual Status expand_file_system(const VolumeName& volume) = 0;
+
+  // Replaces the IO limits [P-IO-1]. Returns FailedPrecondition if lvmd is too old for that.
+  [[nodiscard]] virtual Status set_io_limits(const VolumeName& volume,
+                                             const std::string& limits) = 0;
 
   // Sets the owner tag, or removes it if `owner` is empty. TopoLVM's lvmd returns Unimplemented.
   [[nodiscard]] virtual Status set_owner(const VolumeName& volume, const std::string& owner) = 0;

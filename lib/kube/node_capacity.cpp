@@ -30,6 +30,8 @@ StringMap capacity_annotations(const Capacity& capacity) {
   for (const std::string_view prefix : kCapacityPrefixes) {
     annotations[fmt::format("{}{}", prefix, kDefaultClass)] =
         fmt::format("{}", capacity.default_class);
+    for (const std::string& name : capacity.features)
+      annotations[fmt::format("{}{}{}", prefix, kFeaturePrefix, name)] = "1";
     for (const auto& [name, bytes] : capacity.classes)
       annotations[fmt::format("{}{}", prefix, name)] = fmt::format("{}", bytes);
   }

@@ -18,10 +18,14 @@ inline constexpr std::array<std::string_view, 2> kCapacityPrefixes{"capacity.top
 // The key suffix for the default device class. Other classes use their names.
 inline constexpr std::string_view kDefaultClass = "00default";
 
+// A key with this suffix, followed by the name of a feature, has the value 1 [R-ATTR-3]. An older
+// reconciler removes the capacity annotations that it does not know, so none outlives a downgrade.
+inline constexpr std::string_view kFeaturePrefix = "00feature-";
+
 inline constexpr std::string_view kNodesPath = "/api/v1/nodes";
 [[nodiscard]] std::string node_path(const std::string& node_name);
 
-// Returns one annotation for each device class and prefix.
+// Returns one annotation for each device class or feature, and prefix.
 [[nodiscard]] StringMap capacity_annotations(const Capacity& capacity);
 
 // The annotations of a Node object that begin with one of kCapacityPrefixes.

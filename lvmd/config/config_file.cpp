@@ -251,6 +251,14 @@ void read_command_prefix(Mapping& root, Config& config) {
   config.lvm_command_prefix = std::move(prefix);
 }
 
+std::vector<std::string> read_io_cgroups(Mapping& root, bool serves_kubelet) {
+  if (auto given = read_roots(root, "io-limit-cgroups"); !given.empty()) return given;
+  // The parent of all pods with kubelet's cgroup drivers systemd and cgroupfs.
+  if (serves_kubelet) return {"/sys/fs/cgroup/kubepods.slice", "/sys/fs/cgroup/kubepods"};
+  return {"/sys/fs/cgroup/system.slice", "/sys/fs/cgroup/user.slice",
+          "/sys/fs/cgroup/machine.slice"};
+}
+
 Config read_config(const YAML::Node& document, Findings& findings) {
   Config config;
   if (!document.IsMap() && !is_null(document)) {
@@ -268,6 +276,8 @@ Config read_config(const YAML::Node& document, Findings& findings) {
     config.mount_roots = std::move(roots);
   config.transfers = read_transfers(root);
   config.csi = read_csi(root);
+  config.catalog.mkfs_option_classes = read_mkfs_option_classes(root);
+  config.catalog.io_cgroups = read_io_cgroups(root, config.csi.has_value());
   root.report_unknown_keys();
   return config;
 }

@@ -11,6 +11,9 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/api/quantity.hpp"
+#include "lib/base/parse_number.hpp"
+#include "lib/fs_types/fs_type.hpp"
 #include "lvmd/config/option_rules.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/layout.hpp"
@@ -38,6 +41,28 @@ std::string read_option_class_name(Mapping& mapping) {
 }
 
 }  // namespace
+
+std::vector<model::MkfsOptionClass> read_mkfs_option_classes(Mapping& root) {
+  std::vector<model::MkfsOptionClass> classes;
+  auto items = root.mappings("mkfs-option-classes");
+  if (!items) return classes;
+  for (Mapping& item : *items) {
+    model::MkfsOptionClass named{.name = read_option_class_name(item), .options = {}};
+    for (const fs_types::FsType* const type : fs_types::all()) {
+      if (!item.has(type->name)) continue;
+      std::vector<std::string>& arguments = named.options[std::string{type->name}];
+      for (ListItem& option : item.items(type->name)) arguments.push_back(std::move(option.text));
+    }
+    if (named.options.empty())
+      item.error("name",
+                 fmt::format("\"{}\" has options for none of {}", named.name, fs_types::names()));
+    if (std::ranges::count(classes, named.name, &model::MkfsOptionClass::name) != 0)
+      item.error("name", fmt::format("\"{}\" is the name of two mkfs option classes", named.name));
+    item.report_unknown_keys();
+    classes.push_back(std::move(named));
+  }
+  return classes;
+}
 
 std::vector<model::OptionClass> read_option_classes(Mapping& root) {
   std::vector<model::OptionClass> classes;
@@ -158,6 +183,42 @@ std::optional<double> read_high_water_mark(Mapping& pool, std::string_view key) 
   return percent;
 }
 
+// Returns 0 if the key is missing.
+model::Bytes read_quantity(Mapping& mapping, std::string_view key, std::int64_t min) {
+  const auto text = mapping.text(key);
+  if (!text) return {};
+  const auto size = api::parse_quantity(*text);
+  if (size && size->value >= min) return {static_cast<std::uint64_t>(size->value)};
+  mapping.error(key, fmt::format("\"{}\" must be a size of at least {}, such as \"10Gi\"", *text,
+                                 api::format_quantity({min})));
+  return {};
+}
+
+std::optional<model::Autoextend> read_autoextend(Mapping& pool) {
+  constexpr std::int64_t kMinSize = 1 << 20;
+  auto mapping = pool.mapping("autoextend");
+  if (!mapping) return std::nullopt;
+  model::Autoextend settings;
+  settings.threshold_percent =
+      mapping->number("threshold-percent").value_or(settings.threshold_percent);
+  if (!(settings.threshold_percent >= 10) || settings.threshold_percent > 99)
+    mapping->error("threshold-percent",
+                   fmt::format("must be a number from 10 to 99: {}", settings.threshold_percent));
+  if (const std::string step = mapping->text("step").value_or(""); step.ends_with('%')) {
+    settings.step_percent =
+        parse_number<std::uint32_t>(step.substr(0, step.size() - 1)).value_or(0);
+    if (settings.step_percent < 1 || settings.step_percent > 100)
+      mapping->error("step",
+                     fmt::format("\"{}\" must be a whole percentage from 1% to 100%", step));
+  } else if (!step.empty()) {
+    settings.step = read_quantity(*mapping, "step", kMinSize);
+  }
+  settings.max_size = read_quantity(*mapping, "max-size", kMinSize);
+  settings.reserve = read_quantity(*mapping, "reserve", 0);
+  mapping->report_unknown_keys();
+  return settings;
+}
+
 void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
   const bool is_thin = read_is_thin(mapping);
   const bool is_given = mapping.has("thin-pool");
@@ -178,6 +239,7 @@ void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
   }
   target.data_high_water_percent = read_high_water_mark(*pool, "data-high-water-percent");
   target.metadata_high_water_percent = read_high_water_mark(*pool, "metadata-high-water-percent");
+  target.autoextend = read_autoextend(*pool);
   pool->report_unknown_keys();
 }
 

@@ -12,6 +12,9 @@ namespace lvmd::config {
 // If two classes have the same name, returns the later one and reports a warning.
 [[nodiscard]] std::vector<model::OptionClass> read_option_classes(Mapping& root);
 
+// Reads `mkfs-option-classes` [P-MKFS-1].
+[[nodiscard]] std::vector<model::MkfsOptionClass> read_mkfs_option_classes(Mapping& root);
+
 // The result is valid only if no error was reported.
 [[nodiscard]] std::vector<model::DeviceClass> read_device_classes(Mapping& root);
 

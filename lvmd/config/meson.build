@@ -1,4 +1,4 @@
-config_deps = [model_dep, paths_dep, yaml_dep]
+config_deps = [api_dep, fs_types_dep, model_dep, paths_dep, yaml_dep]
 config = static_library(
   'config',
   'config.cpp',

@@ -50,6 +50,9 @@ Result<Reload> reload_config(const std::string& path, const Config& running) {
   keep("lvm-command-prefix", config.lvm_command_prefix, running.lvm_command_prefix,
        reload.warnings);
   keep("transfers", config.transfers, running.transfers, reload.warnings);
+  // The default of io-limit-cgroups depends on csi.
+  if (config.csi.has_value() != running.csi.has_value())
+    config.catalog.io_cgroups = running.catalog.io_cgroups;
   keep("csi", config.csi, running.csi, reload.warnings);
   return reload;
 }
@@ -59,6 +62,10 @@ std::string describe_change(const model::ClassCatalog& before, const model::Clas
   compare(before.device_classes, after.device_classes, devices);
   std::vector<std::string> options;
   compare(before.option_classes, after.option_classes, options);
+  if (before.mkfs_option_classes != after.mkfs_option_classes ||
+      before.io_cgroups != after.io_cgroups)
+    if (devices.empty() && options.empty())
+      return "mkfs-option-classes or io-limit-cgroups changed";
   if (devices.empty() && options.empty())
     return before == after ? "no class changed" : "the order of the classes changed";
   std::string text;

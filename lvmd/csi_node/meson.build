@@ -1,4 +1,4 @@
-csi_node_deps = [mount_service_dep, csi_proto_dep, pluginregistration_proto_dep]
+csi_node_deps = [cgroup_dep, mount_service_dep, csi_proto_dep, pluginregistration_proto_dep]
 csi_node = static_library(
   'csi_node',
   'module.cpp',

@@ -137,6 +137,8 @@ Result<NodeCall> check(const ::csi::v1::NodeStageVolumeRequest& request,
   *stage.mutable_target() = std::move(target);
   stage.set_fs_type(fs_types::driver_of(capability.mount().fs_type()));
   *stage.mutable_mount_flags() = capability.mount().mount_flags();
+  if (const auto secret = request.secrets().find("passphrase"); secret != request.secrets().end())
+    call.job.set_passphrase(secret->second);
   return call;
 }
 
@@ -145,7 +147,9 @@ Result<NodeCall> check(const ::csi::v1::NodeUnstageVolumeRequest& request,
   RETURN_IF_ERROR(require(kVolumeId, request.volume_id()));
   ASSIGN_OR_RETURN(auto target, target_at(kStagingPath, request.staging_target_path(),
                                           {TargetKind::kStaging, TargetKind::kBlockStaging}, root));
-  return unmount(request.volume_id(), std::move(target));
+  NodeCall call = unmount(request.volume_id(), std::move(target));
+  call.job.mutable_unmount()->set_close(request.volume_id());
+  return call;
 }
 
 Result<NodeCall> check(const ::csi::v1::NodePublishVolumeRequest& request,

@@ -9,6 +9,7 @@
 #include "lvmd/csi_node/volume_health.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/mounts/service/content_record.hpp"
+#include "lvmd/mounts/service/mount_checks.hpp"
 #include "lvmd/server/rpc.hpp"
 #include "lvmd/v1/mount.pb.h"
 #include "lvmd/volumes/service/volume_device.hpp"
@@ -70,13 +71,14 @@ void no_content(const internal::MountReply& /*reply*/) {}
 Status check_size(const volumes::ResolvedVolume& volume,
                   const ::csi::v1::NodeExpandVolumeRequest& request) {
   const std::int64_t required = request.capacity_range().required_bytes();
-  if (required <= 0 || volume.volume->size.value >= static_cast<std::uint64_t>(required)) return {};
+  const std::uint64_t size = model::usable_size(*volume.volume).value;
+  if (required <= 0 || size >= static_cast<std::uint64_t>(required)) return {};
   return fail(Code::kUnavailable,
               "volume {} has {} bytes, less than the {} bytes of capacity_range.required_bytes: "
               "retry after the volume has been expanded",
-              request.volume_id(), volume.volume->size.value, required)
+              request.volume_id(), size, required)
       .with(key::kRequested, required)
-      .with(key::kAvailable, volume.volume->size.value);
+      .with(key::kAvailable, size);
 }
 
 }  // namespace
@@ -97,14 +99,19 @@ NodeService::NodeService(const NodeContext& context, const internal::CsiSetup& s
       max_volumes_(setup.max_volumes()) {}
 
 Result<std::optional<volumes::ResolvedVolume>> NodeService::find_volume(NodeCall& call) const {
-  internal::VolumeDevice* const device = device_in(call.job);
-  // An unmount needs only the target. The job to expand a raw block volume has no device.
+  // An unmount needs only the target.
   if (call.job.has_unmount()) return std::nullopt;
   ASSIGN_OR_RETURN(auto volume, volumes::volume_by_handle(*backend_.catalog(),
                                                           backend_.read_model(), call.volume));
   if (call.job.has_stage() || call.job.has_publish())
     RETURN_IF_ERROR(model::check_restored("volume_id", *volume.volume));
-  if (device != nullptr) {
+  if (call.job.has_stage())
+    RETURN_IF_ERROR(mounts::check_passphrase(
+        volume.device, "the key \"passphrase\" of the node-stage secret", call.job.passphrase()));
+  // The expansion of a raw block volume has no job, unless there is a mapping to expand.
+  if (call.job.job_case() == internal::MountJob::JOB_NOT_SET && volume.device.encrypted())
+    call.job.mutable_grow();
+  if (internal::VolumeDevice* const device = device_in(call.job)) {
     RETURN_IF_ERROR(volumes::check_active(volume.device));
     *device = volume.device;
   }
@@ -209,7 +216,7 @@ server::UnaryReactor* NodeService::NodeExpandVolume(
     record.set_volume_group((*volume)->group->name);
     if (auto grown = check_size(**volume, *request); !grown)
       return refuse(*context, record, CsiCall::kExpand, *call, grown.error());
-    const auto bytes = static_cast<std::int64_t>((*volume)->volume->size.value);
+    const auto bytes = static_cast<std::int64_t>(model::usable_size(*(*volume)->volume).value);
     if (!call->job.has_grow()) {
       failures_.succeeded(call->volume, CsiCall::kExpand);
       response->set_capacity_bytes(bytes);
@@ -235,9 +242,11 @@ server::UnaryReactor* NodeService::NodeGetVolumeStats(
     record.set_volume_group((*volume)->group->name);
     return read_usage(
         *context, record, std::move(call->job),
-        [response, volume = **volume](const internal::MountReply& reply) {
+        [response, volume = **volume,
+         catalog = backend_.catalog()](const internal::MountReply& reply) {
           *response = to_stats(reply.usage());
-          *response->mutable_volume_condition() = condition_of(health_of(volume, reply.usage()));
+          *response->mutable_volume_condition() =
+              condition_of(health_of(volume, reply.usage(), catalog->io_cgroups));
         },
         as_stats_result);
   });
@@ -256,14 +265,16 @@ server::UnaryReactor* NodeService::NodeGetVolumeHealth(
     if (!volume) return server::respond(*context, record, std::unexpected(volume.error()));
     record.set_volume_group(volume->group->name);
     if (!call->job.has_usage() || !volumes::check_active(volume->device)) {
-      *response->mutable_volume_health() = health_of(*volume, {});
+      *response->mutable_volume_health() = health_of(*volume, {}, backend_.catalog()->io_cgroups);
       return server::respond(*context, record, {});
     }
     *device_in(call->job) = volume->device;
     return read_usage(
         *context, record, std::move(call->job),
-        [response, volume = *volume](const internal::MountReply& reply) {
-          *response->mutable_volume_health() = health_of(volume, reply.usage());
+        [response, volume = *volume,
+         catalog = backend_.catalog()](const internal::MountReply& reply) {
+          *response->mutable_volume_health() =
+              health_of(volume, reply.usage(), catalog->io_cgroups);
         },
         as_health_result);
   });

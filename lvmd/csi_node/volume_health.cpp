@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/files.hpp"
+#include "lvmd/cgroup/io_max.hpp"
 #include "lvmd/model/health.hpp"
 
 namespace lvmd::csi_node {
@@ -112,13 +113,15 @@ void add_problem_of_file_system(VolumeHealth& health, const v1::GetUsageResponse
 }  // namespace
 
 VolumeHealth health_of(const volumes::ResolvedVolume& volume, const v1::GetUsageResponse& usage,
-                       const std::string& block_devices) {
+                       std::span<const std::string> io_cgroups, const std::string& block_devices) {
   VolumeHealth health;
   health.set_volume_id(volume.volume->name);
   add_problems_of_volume(health, *volume.volume);
   add_problem_of_pool(health, volume);
   add_problem_of_device(health, volume.device, block_devices);
   add_problem_of_file_system(health, usage);
+  if (std::string problem = cgroup::IoMax{io_cgroups}.problem_of(*volume.volume); !problem.empty())
+    add(health, ::csi::v1::DEGRADED, "IoLimitsNotEnforced", std::move(problem));
   return health;
 }
 

@@ -20,10 +20,12 @@ namespace lvmd::csi_node {
     const server::HealthSource& health);
 
 // Returns the problems of the volume in the format of CSI 1.13: a faulty LV or thin pool, an
-// inactive or suspended device, or file system errors. Reads the suspended state from the sysfs
-// directory `block_devices`, because the kernel sends no event when that state changes.
+// inactive or suspended device, file system errors, or IO limits that are not in force in
+// `io_cgroups`. Reads the suspended state from the sysfs directory `block_devices`, because the
+// kernel sends no event when that state changes.
 [[nodiscard]] ::csi::v1::VolumeHealth health_of(
     const volumes::ResolvedVolume& volume, const v1::GetUsageResponse& usage,
+    std::span<const std::string> io_cgroups = {},
     const std::string& block_devices = "/sys/dev/block");
 
 // Converts to the format of CSI 1.12. The condition is abnormal if there is any problem.

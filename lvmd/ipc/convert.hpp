@@ -2,6 +2,8 @@
 // message and returns InvalidArgument if it is invalid. All functions are pure.
 #pragma once
 
+#include <span>
+
 #include "internal/model.pb.h"
 #include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
@@ -22,5 +24,9 @@ namespace lvmd::ipc {
 [[nodiscard]] Result<model::VolumeGroup> from_proto(const internal::VolumeGroup& from);
 // Rejects an incremental update with InvalidArgument. Use StateReader for those.
 [[nodiscard]] Result<model::VgState> from_proto(const internal::VgState& from);
+
+[[nodiscard]] model::MkfsOptionClass from_proto(const internal::MkfsOptionClass& from);
+// Replaces the options of `named` with those of the configured class of its name, or with none.
+void resolve(internal::MkfsOptionClass& named, std::span<const model::MkfsOptionClass> classes);
 
 }  // namespace lvmd::ipc

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <limits>
 #include <string_view>
 #include <utility>
@@ -18,11 +19,41 @@ Result<model::ThinPoolTarget> thin_pool_from(const internal::ThinPoolTarget& fro
     to.data_high_water_percent = from.data_high_water_percent();
   if (from.has_metadata_high_water_percent())
     to.metadata_high_water_percent = from.metadata_high_water_percent();
-  if (to.name.empty() || !(to.overprovision_ratio >= 1.0) ||
-      !is_percent(to.data_high_water_percent.value_or(100)) ||
+  if (const internal::Autoextend& growth = from.autoextend(); from.has_autoextend())
+    to.autoextend = {.threshold_percent = growth.threshold_percent(),
+                     .step = {growth.step_bytes()},
+                     .step_percent = growth.step_percent(),
+                     .max_size = {growth.max_size_bytes()},
+                     .reserve = {growth.reserve_bytes()}};
+  if (to.name.empty() ||
+      !is_percent(to.autoextend.value_or(model::Autoextend{}).threshold_percent) ||
+      !(to.overprovision_ratio >= 1.0) || !is_percent(to.data_high_water_percent.value_or(100)) ||
       !is_percent(to.metadata_high_water_percent.value_or(100)))
     return fail(Code::kInvalidArgument, "device class {} has an invalid thin pool", device_class);
   return to;
+}
+
+void fill(internal::ThinPoolTarget& to, const model::ThinPoolTarget& from) {
+  to.set_name(from.name);
+  to.set_overprovision_ratio(from.overprovision_ratio);
+  if (const auto mark = from.data_high_water_percent) to.set_data_high_water_percent(*mark);
+  if (const auto mark = from.metadata_high_water_percent) to.set_metadata_high_water_percent(*mark);
+  if (!from.autoextend) return;
+  internal::Autoextend& growth = *to.mutable_autoextend();
+  growth.set_threshold_percent(from.autoextend->threshold_percent);
+  growth.set_step_bytes(from.autoextend->step.value);
+  growth.set_step_percent(from.autoextend->step_percent);
+  growth.set_max_size_bytes(from.autoextend->max_size.value);
+  growth.set_reserve_bytes(from.autoextend->reserve.value);
+}
+
+void fill(internal::MkfsOptionClass& to, const model::MkfsOptionClass& from) {
+  to.set_name(from.name);
+  for (const auto& [type, options] : from.options) {
+    internal::OptionClass& item = *to.add_file_systems();
+    item.set_name(type);
+    item.mutable_options()->Assign(options.begin(), options.end());
+  }
 }
 
 Result<model::DeviceClass> device_class_from(const internal::DeviceClass& from) {
@@ -91,16 +122,11 @@ internal::ClassCatalog to_proto(const model::ClassCatalog& catalog) {
                                             from.lvcreate_options.end());
     item.set_erase(std::string{model::name_of(from.erase)});
     item.set_erase_rate_mib(from.erase_rate_mib);
-    if (from.thin_pool) {
-      internal::ThinPoolTarget& pool = *item.mutable_thin_pool();
-      pool.set_name(from.thin_pool->name);
-      pool.set_overprovision_ratio(from.thin_pool->overprovision_ratio);
-      if (const auto mark = from.thin_pool->data_high_water_percent)
-        pool.set_data_high_water_percent(*mark);
-      if (const auto mark = from.thin_pool->metadata_high_water_percent)
-        pool.set_metadata_high_water_percent(*mark);
-    }
+    if (from.thin_pool) fill(*item.mutable_thin_pool(), *from.thin_pool);
   }
+  for (const model::MkfsOptionClass& from : catalog.mkfs_option_classes)
+    fill(*to.add_mkfs_option_classes(), from);
+  to.mutable_io_cgroups()->Assign(catalog.io_cgroups.begin(), catalog.io_cgroups.end());
   for (const model::OptionClass& from : catalog.option_classes) {
     internal::OptionClass& item = *to.add_option_classes();
     item.set_name(from.name);
@@ -115,10 +141,26 @@ Result<model::ClassCatalog> from_proto(const internal::ClassCatalog& catalog) {
     ASSIGN_OR_RETURN(auto device_class, device_class_from(from));
     to.device_classes.push_back(std::move(device_class));
   }
+  for (const internal::MkfsOptionClass& from : catalog.mkfs_option_classes())
+    to.mkfs_option_classes.push_back(from_proto(from));
+  to.io_cgroups.assign(catalog.io_cgroups().begin(), catalog.io_cgroups().end());
   for (const internal::OptionClass& from : catalog.option_classes())
     to.option_classes.push_back(
         {.name = from.name(), .options = {from.options().begin(), from.options().end()}});
   return to;
+}
+
+model::MkfsOptionClass from_proto(const internal::MkfsOptionClass& from) {
+  model::MkfsOptionClass to{.name = from.name(), .options = {}};
+  for (const internal::OptionClass& item : from.file_systems())
+    to.options[item.name()].assign(item.options().begin(), item.options().end());
+  return to;
+}
+
+void resolve(internal::MkfsOptionClass& named, std::span<const model::MkfsOptionClass> classes) {
+  named.clear_file_systems();
+  const auto found = std::ranges::find(classes, named.name(), &model::MkfsOptionClass::name);
+  if (found != classes.end()) fill(named, *found);
 }
 
 }  // namespace lvmd::ipc

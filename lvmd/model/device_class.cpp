@@ -16,4 +16,14 @@ const OptionClass* ClassCatalog::find_option_class(std::string_view name) const 
   return found == option_classes.end() ? nullptr : &*found;
 }
 
+Result<std::vector<std::string>> MkfsOptionClass::arguments(const std::string& type) const {
+  if (name.empty()) return std::vector<std::string>{};
+  if (const auto found = options.find(type); found != options.end()) return found->second;
+  return fail(Code::kFailedPrecondition,
+              "the volume has the mkfs option class \"{}\", for which lvmd.yaml has no {} options: "
+              "add them to mkfs-option-classes, and reload lvmd",
+              name, type)
+      .because(reason::kUnknownOptionClass);
+}
+
 }  // namespace lvmd::model

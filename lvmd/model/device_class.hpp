@@ -3,14 +3,31 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "lib/base/result.hpp"
 #include "lvmd/model/units.hpp"
 
 namespace lvmd::model {
+
+// When and how lvmd extends a thin pool [P-GROW-1].
+struct Autoextend {
+  // The usage of the data or metadata space at which it is extended; above 0 and below 100.
+  double threshold_percent = 70;
+  // The data space grows by `step`, or by `step_percent` of its size if `step` is 0.
+  Bytes step{};
+  std::uint32_t step_percent = 20;
+  // The largest size of the data space; 0 for no limit.
+  Bytes max_size{};
+  // The space of the volume group that the data space never takes.
+  Bytes reserve{};
+
+  friend bool operator==(const Autoextend&, const Autoextend&) = default;
+};
 
 // The thin pool of a thin class, and its limits.
 struct ThinPoolTarget {
@@ -21,6 +38,7 @@ struct ThinPoolTarget {
   // percentage, which is above 0 and at most 100. If unset, there is no limit.
   std::optional<double> data_high_water_percent{};
   std::optional<double> metadata_high_water_percent{};
+  std::optional<Autoextend> autoextend{};
 
   friend bool operator==(const ThinPoolTarget&, const ThinPoolTarget&) = default;
 };
@@ -60,9 +78,25 @@ struct OptionClass {
   friend bool operator==(const OptionClass&, const OptionClass&) = default;
 };
 
+// Named arguments of mkfs [P-MKFS-1].
+struct MkfsOptionClass {
+  std::string name;
+  // By the name of the file system.
+  std::map<std::string, std::vector<std::string>> options;
+
+  // Returns the arguments for `type`, which are none if `name` is empty. Returns FailedPrecondition
+  // if the class has no entry for it.
+  [[nodiscard]] Result<std::vector<std::string>> arguments(const std::string& type) const;
+
+  friend bool operator==(const MkfsOptionClass&, const MkfsOptionClass&) = default;
+};
+
 struct ClassCatalog {
   std::vector<DeviceClass> device_classes;
   std::vector<OptionClass> option_classes;
+  std::vector<MkfsOptionClass> mkfs_option_classes{};
+  // The directories of the cgroups whose processes the IO limits apply to [P-IO-2].
+  std::vector<std::string> io_cgroups{};
 
   // Both return null if the class does not exist. An empty name selects the default device class.
   [[nodiscard]] const DeviceClass* find_device_class(std::string_view name) const;

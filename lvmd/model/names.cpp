@@ -12,6 +12,9 @@
 namespace lvmd::model {
 namespace {
 
+// No longer than the suffixes for which LVM reserves room. packaging/udev/lvmd.rules has it too.
+constexpr std::string_view kMappingSuffix = "-lvmdcrypt";
+
 void append_doubled(std::string& name, std::string_view part) {
   for (const char c : part) {
     name += c;
@@ -27,6 +30,15 @@ std::string dm_device_name(std::string_view volume_group, std::string_view volum
   name += '-';
   append_doubled(name, volume);
   return name;
+}
+
+std::string mapping_name(std::string_view volume_group, std::string_view volume) {
+  return dm_device_name(volume_group, volume).append(kMappingSuffix);
+}
+
+std::optional<VolumeName> parse_mapping_name(std::string_view name) {
+  if (!name.ends_with(kMappingSuffix)) return std::nullopt;
+  return parse_dm_device_name(name.substr(0, name.size() - kMappingSuffix.size()));
 }
 
 std::string dm_device_uuid(std::string_view vg_id, std::string_view lv_id) {

@@ -29,6 +29,12 @@ struct VolumeName {
 // The inverse of dm_device_name(). Returns nullopt for any other name, such as "vg-lv-real".
 [[nodiscard]] std::optional<VolumeName> parse_dm_device_name(std::string_view name);
 
+// The device-mapper name of the dm-crypt device, or mapping, of an encrypted volume [P-CRYPT-2].
+[[nodiscard]] std::string mapping_name(std::string_view volume_group, std::string_view volume);
+
+// The inverse of mapping_name(). Returns nullopt for any other name.
+[[nodiscard]] std::optional<VolumeName> parse_mapping_name(std::string_view name);
+
 // Checks the name of a new LV in `volume_group` [P-NAME-1, P-NAME-2, P-NAME-3].
 [[nodiscard]] Status check_new_lv_name(std::string_view field, std::string_view name,
                                        std::string_view volume_group);

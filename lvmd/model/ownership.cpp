@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <iterator>
 
+#include "lib/base/features.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
@@ -25,6 +26,11 @@ constexpr std::string_view kOwner = "owner=";
 constexpr std::string_view kClaim = "claim=";
 constexpr std::string_view kMode = "mode=";
 constexpr std::string_view kFileSystem = "fs=";
+constexpr std::string_view kEncryption = "encryption=";
+constexpr std::string_view kMkfs = "mkfs=";
+constexpr std::string_view kIo = "io=";
+// LVM does not permit a comma in a tag.
+constexpr char kIoSeparator = '/';
 constexpr std::array<std::string_view, 5> kIdentity{kClass, kSize, kOption, kSource, kAccess};
 constexpr std::size_t kMaxKey = 32;
 
@@ -141,6 +147,37 @@ ContentRecord content_of(const LogicalVolume& lv) {
   else if (content.fs_type.empty() && (mode || is_csi))
     content.mode = VolumeMode::kUnknown;
   return content;
+}
+
+std::vector<std::string> format_tags(const Format& format) {
+  std::vector<std::string> tags;
+  if (format.encrypted)
+    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kEncryption, feature::kLuks2));
+  if (!format.mkfs_option_class.empty())
+    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kMkfs, format.mkfs_option_class));
+  return tags;
+}
+
+Format format_of(std::span<const std::string> tags) {
+  return {.encrypted = find_value(tags, kEncryption).has_value(),
+          .mkfs_option_class = std::string{find_value(tags, kMkfs).value_or("")}};
+}
+
+Bytes header_size(std::span<const std::string> tags) {
+  return {find_value(tags, kEncryption) ? feature::kLuksHeaderBytes : 0};
+}
+
+Bytes usable_size(const LogicalVolume& lv) {
+  return minus_floor_zero(lv.size, header_size(lv.tags));
+}
+
+std::string io_limits_tag(const IoLimits& limits) {
+  return fmt::format("{}{}{}", kPrivateTagPrefix, kIo, to_string(limits, kIoSeparator));
+}
+
+IoLimits io_limits_of(const LogicalVolume& lv) {
+  return parse_io_limits("tag", find_value(lv.tags, kIo).value_or(""), kIoSeparator)
+      .value_or(IoLimits{});
 }
 
 Status check_restored(std::string_view field, const LogicalVolume& lv) {

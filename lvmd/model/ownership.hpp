@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 #include "lvmd/model/logical_volume.hpp"
 #include "lvmd/model/units.hpp"
@@ -97,6 +98,28 @@ inline constexpr std::string_view kFileSystemKey = "fs";
 // Convert to and from the tags. content_tags() omits a tag whose field has the default value.
 [[nodiscard]] std::vector<std::string> content_tags(const ContentRecord& content);
 [[nodiscard]] ContentRecord content_of(const LogicalVolume& lv);
+
+// The properties that a client chooses when it creates a volume [P-CRYPT-1, P-MKFS-2].
+struct Format {
+  bool encrypted = false;
+  std::string mkfs_option_class{};
+};
+
+// Convert to and from the tags encryption= and mkfs=. Any value of encryption= counts, so that a
+// format of a newer lvmd is never taken for a plain volume.
+[[nodiscard]] std::vector<std::string> format_tags(const Format& format);
+[[nodiscard]] Format format_of(std::span<const std::string> tags);
+
+// The part of an LV with these tags that its encryption header occupies; 0 for a plain volume.
+[[nodiscard]] Bytes header_size(std::span<const std::string> tags);
+// The size that clients see: that of the LV without the header.
+[[nodiscard]] Bytes usable_size(const LogicalVolume& lv);
+
+inline constexpr std::string_view kIoLimitsKey = "io";
+
+// Convert to and from the tag io= [P-IO-1]. A tag that cannot be parsed limits nothing.
+[[nodiscard]] std::string io_limits_tag(const IoLimits& limits);
+[[nodiscard]] IoLimits io_limits_of(const LogicalVolume& lv);
 
 // Returns Unavailable while the volume has an incomplete restore, because nothing may read it then
 // [P-CSI-12]. `field` is the request field that names the volume.

@@ -56,6 +56,16 @@ Status check_option_class(const ClassCatalog& catalog, const std::string& name) 
       .about("lvcreate_option_class", name);
 }
 
+Status check_mkfs_option_class(const ClassCatalog& catalog, const std::string& name) {
+  if (name.empty() ||
+      std::ranges::count(catalog.mkfs_option_classes, name, &MkfsOptionClass::name) != 0)
+    return {};
+  return fail(Code::kInvalidArgument,
+              "mkfs_option_class \"{}\" is not one of lvmd.yaml's mkfs-option-classes", name)
+      .because(reason::kUnknownOptionClass)
+      .about("mkfs_option_class", name);
+}
+
 Status check_access_type(const std::string& access_type) {
   if (access_type == "ro" || access_type == "rw") return {};
   return fail(Code::kInvalidArgument, "access_type is \"{}\", it must be \"ro\" or \"rw\"",

@@ -1,6 +1,7 @@
 // lvmd-mounter runs one mount operation in the host's mount namespace and exits. lvmd starts it.
 #include <fcntl.h>
 #include <sched.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -46,6 +47,8 @@ Status enter_host_mounts() {
 }
 
 Status serve() {
+  // No core file may contain a passphrase.
+  ::prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
   // Finish the running job even if lvmd stops.
   RETURN_IF_ERROR(block_signals({SIGTERM, SIGINT, SIGHUP}));
   ipc::Channel control{UniqueFd{STDIN_FILENO}};

@@ -21,6 +21,8 @@
 #include <vector>
 
 #include "lib/base/log.hpp"
+#include "lib/base/parse_number.hpp"
+#include "lib/base/run_program.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lib/base/this_process.hpp"
 #include "lvmd/config/config_file.hpp"
@@ -51,6 +53,24 @@ bool is_installed(const std::string& program) {
       is_in);
 }
 
+// [P-GROW-3]
+void warn_of_lvm_autoextend(const std::string& path, const lvmd::config::Config& config) {
+  const auto extends = [](const lvmd::model::DeviceClass& each) {
+    return each.thin_pool && each.thin_pool->autoextend;
+  };
+  if (std::ranges::none_of(config.catalog.device_classes, extends)) return;
+  const std::array<std::string, 3> arguments{"lvmconfig", "--type=full",
+                                             "activation/thin_pool_autoextend_threshold"};
+  const auto printed = lvmd::run_program("/sbin/lvm", arguments, std::chrono::seconds{10});
+  if (!printed) return;
+  const std::string line = printed->out.substr(0, printed->out.find('\n'));
+  if (lvmd::parse_number<unsigned>(line.substr(line.find('=') + 1)).value_or(100) >= 100) return;
+  fmt::print(stderr,
+             "warning: {}: autoextend: lvm.conf has {}, so LVM extends pools too, and ignores "
+             "max-size and reserve: set it to 100 there\n",
+             path, line);
+}
+
 int check_config(const std::string& path) {
   const auto parsed = lvmd::config::load_config(path);
   if (!parsed) {
@@ -59,6 +79,7 @@ int check_config(const std::string& path) {
   }
   for (const std::string& warning : parsed->warnings) fmt::print(stderr, "warning: {}\n", warning);
   const lvmd::config::Config& config = parsed->config;
+  warn_of_lvm_autoextend(path, config);
   if (const std::string& program = config.lvm_command_prefix.front();
       !config.uses_lvm_library() && !is_installed(program))
     fmt::print(stderr, "warning: {}: lvm-command-prefix: {} is not installed: remove the key\n",

@@ -129,6 +129,12 @@ void add_comparison(Families& families, const OrphanDetector::Counts& counts) {
     add_gauge(families, "lvmd_reconciler_degraded_volumes",
               "Number of volumes with a failed RAID leg or a missing physical volume.",
               group.degraded_volumes, labels);
+    add_gauge(families, "lvmd_reconciler_blocked_pools",
+              "Number of thin pools that have reached their threshold and cannot grow.",
+              group.blocked_pools, labels);
+    add_gauge(families, "lvmd_reconciler_unenforced_volumes",
+              "Number of volumes whose IO limits are not in force.", group.unenforced_volumes,
+              labels);
   }
 }
 

@@ -39,6 +39,7 @@ struct Source {
   std::string node_name{};
   std::string volume_id{};
   std::optional<Quantity> size{};
+  std::string encryption{};
   // Only backups and restores use the remaining fields.
   std::string uid{};
   std::string spec_name{};
@@ -66,6 +67,8 @@ struct VolumeObserved {
   std::optional<Quantity> size{};
   // The object of spec.source, after FindSource.
   std::optional<Source> source{};
+  // The SetIoLimits step succeeded.
+  bool has_limits = false;
   // RemoveLV returned OK or NOT_FOUND.
   bool removed = false;
   // The object is deleted but its volume is kept, and the ClearOwner step succeeded [R-DELETE-5].

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "lib/api/reason.hpp"
+#include "lib/base/features.hpp"
+#include "lib/base/io_limits.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/object_progress.hpp"
 
@@ -23,6 +25,19 @@ std::optional<Error> check_volume_id(const LogicalVolume& desired) {
                     "is changed; to delete the object and keep the volume, set the annotation {}",
                     volume_id, desired.uid, kAbandonAnnotation)
       .because(reconciler_reason::kForeignVolumeId);
+}
+
+Status check_attributes(const VolumeSpec& spec) {
+  if (!spec.encryption.empty() && spec.encryption != feature::kLuks2)
+    return fail(Code::kInvalidArgument, "spec.encryption \"{}\" must be {} or empty",
+                spec.encryption, feature::kLuks2);
+  RETURN_IF_ERROR(parse_io_limits("spec.ioLimits", spec.io_limits));
+  return {};
+}
+
+// The status does not record the limits, because lvmd runs no LVM command if they are unchanged.
+bool needs_limits(const LogicalVolume& desired, const VolumeObserved& observed) {
+  return !desired.spec.io_limits.empty() && !observed.has_limits;
 }
 
 VolumeStep plan_removal(const LogicalVolume& desired, const VolumeObserved& observed,
@@ -75,12 +90,15 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
   if (!desired.has_metadata || desired.uid.empty()) return AddFinalizer{};  // [R-CREATE-1, R-REC-1]
   if (!observed.size && is_snapshot) return CreateSnapshot{observed.source->volume_id, size};
   if (!observed.size) return Create{size};                                // [R-CREATE-3]
+  if (needs_limits(desired, observed)) return SetIoLimits{};              // [R-ATTR-2]
   return WriteStatus{provisioned_status(desired, *observed.size, size)};  // [R-CREATE-4]
 }
 
 VolumeStep plan_expansion(const LogicalVolume& desired, const VolumeObserved& observed,
                           Quantity size) {
   const auto current = observed.size ? observed.size : desired.status.current_size;
+  if (needs_limits(desired, observed))
+    return resolve_class(desired, observed).value_or(SetIoLimits{});
   if (!current || *current < size) {
     if (auto step = resolve_class(desired, observed)) return std::move(*step);
     return Resize{size};
@@ -107,6 +125,8 @@ VolumeStep plan_volume(const LogicalVolume& desired, const VolumeObserved& obser
   if (const auto foreign = check_volume_id(desired)) return refuse(desired, *foreign);
   const auto size = parse_wanted_size(desired.spec.size);
   if (!size) return refuse(desired, size.error());
+  if (const Status valid = check_attributes(desired.spec); !valid)
+    return refuse(desired, valid.error());
   const auto wrong_source = check_source_fields(desired);
   if (wrong_source && !has_volume(desired)) return refuse(desired, *wrong_source);
   if (constraint.refusal) return refuse(desired, *constraint.refusal);

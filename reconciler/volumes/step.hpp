@@ -113,6 +113,10 @@ struct Resize {
   friend bool operator==(const Resize&, const Resize&) = default;
 };
 
+struct SetIoLimits : NoArguments {
+  static constexpr StepTraits kTraits = volume_step("set IO limits").periodic();
+};
+
 // Persists the decision to remove the volume. From then on, the removal cannot be cancelled.
 struct BeginRemoval : NoArguments {
   static constexpr StepTraits kTraits = store_step("begin removal");
@@ -145,9 +149,10 @@ struct WriteStatus {
   friend bool operator==(const WriteStatus&, const WriteStatus&) = default;
 };
 
-using VolumeStep = std::variant<Nothing, Yield, AddFinalizer, LookUp, FindClasses, FindSource,
-                                UnmetPrecondition, Create, CreateSnapshot, Resize, BeginRemoval,
-                                Remove, RemoveFinalizer, ClearOwner, Abandon, WriteStatus>;
+using VolumeStep =
+    std::variant<Nothing, Yield, AddFinalizer, LookUp, FindClasses, FindSource, UnmetPrecondition,
+                 Create, CreateSnapshot, Resize, SetIoLimits, BeginRemoval, Remove, RemoveFinalizer,
+                 ClearOwner, Abandon, WriteStatus>;
 
 template <typename... Kinds>
 [[nodiscard]] const StepTraits& traits_of(const std::variant<Kinds...>& step) {

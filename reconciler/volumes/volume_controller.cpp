@@ -86,6 +86,7 @@ Status VolumeController::run(const FindSource& /*step*/) {
                                     .node_name = found->spec.node_name,
                                     .volume_id = found->status.volume_id,
                                     .size = found->status.current_size,
+                                    .encryption = found->spec.encryption,
                                     .uid = found->uid,
                                     .spec_name = found->spec.name,
                                     .is_snapshot = may_have_snapshot_class(*found),
@@ -111,7 +112,9 @@ Status VolumeController::after_create(const Result<Quantity>& size) {
 template <>
 Status VolumeController::run(const Create& step) {
   return after_create(service_.create(name(), object().spec.lvcreate_option_class, step.size,
-                                      store_.owner(), step.restore, annotated_claim(object())));
+                                      store_.owner(), step.restore, annotated_claim(object()),
+                                      {.encrypted = !object().spec.encryption.empty(),
+                                       .mkfs_option_class = object().spec.mkfs_option_class}));
 }
 
 template <>
@@ -130,6 +133,13 @@ Status VolumeController::run(const Resize& step) {
     if (const Status expanded = service_.expand_file_system(name()); !expanded)
       log::debug(fmt::format("{}: the file system is left to kubelet: {}", to_string(object().key),
                              describe(expanded.error())));
+  return {};
+}
+
+template <>
+Status VolumeController::run(const SetIoLimits& /*step*/) {
+  RETURN_IF_ERROR(service_.set_io_limits(name(), object().spec.io_limits));
+  observed_.has_limits = true;
   return {};
 }
 

@@ -26,4 +26,5 @@ def true(stage: Stage) -> dict[str, str]:
     promised = sum(volume["lv_size"] for volume in volumes.values()
                    if volume["pool_lv"] == "pool")
     thin = _OVERPROVISION_RATIO * volumes["pool"]["lv_size"] - promised
-    return {"00default": free, "thick": free, "thin": str(thin)}
+    features = {f"00feature-{name}": "1" for name in ("encryption", "io-limits", "mkfs-options")}
+    return {"00default": free, "thick": free, "thin": str(thin), **features}

@@ -79,6 +79,7 @@ EVERYWHERE = {
     "events": {"create", "patch"},
     "csinodes.storage.k8s.io": {"get", "list", "watch"},
     "storageclasses.storage.k8s.io": {"get", "list", "watch"},
+    "volumeattributesclasses.storage.k8s.io": {"get", "list", "watch"},
     "volumesnapshots.snapshot.storage.k8s.io": {"get", "list", "watch", "update"},
     "volumesnapshotclasses.snapshot.storage.k8s.io": {"get", "list", "watch"},
     "volumesnapshotcontents.snapshot.storage.k8s.io": {"get", "list", "watch", "patch"},

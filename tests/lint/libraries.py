@@ -26,6 +26,7 @@ LIBRARIES = (
     Library("libdevmapper", "libdevmapper_dep", r"libdevmapper(-event)?\.h", r"libdevmapper(-event)?"),
     Library("libblkid", "libblkid_dep", r"blkid/blkid\.h", r"libblkid"),
     Library("libmount", "libmount_dep", r"libmount/libmount\.h", r"libmount"),
+    Library("libcryptsetup", "libcryptsetup_dep", r"libcryptsetup\.h", r"libcryptsetup"),
     Library("libsystemd", "systemd_dep", r"systemd/sd-.+\.h", r"libsystemd"),
     Library("libseccomp", "seccomp_dep", r"seccomp\.h", r"libseccomp"),
     Library("libcrypto", "crypto_dep", r"openssl/.+", r"libcrypto"),

@@ -66,6 +66,47 @@ tests:
               runbook_url: docs/operations/runbook.md#lvmdthinpoolmetadatafilling
       - {alertname: LvmdThinPoolMetadataFilling, eval_time: 18m, exp_alerts: []}
 
+  - name: a pool cannot grow, until its maximum is raised
+    interval: 1m
+    input_series:
+      - series: lvmd_reconciler_blocked_pools{node="a", volume_group="vg0"}
+        values: 1x5 0
+      - series: lvmd_reconciler_blocked_pools{node="b", volume_group="vg0"}
+        values: 0x6
+    alert_rule_test:
+      - {alertname: LvmdThinPoolCannotGrow, eval_time: 4m, exp_alerts: []}
+      - alertname: LvmdThinPoolCannotGrow
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {node: a, volume_group: vg0, severity: warning}
+            exp_annotations:
+              summary: A thin pool has reached its threshold and cannot grow.
+              description: >-
+                A pool of volume group vg0 on a is at its maximum or has no space to grow into.
+                Raise autoextend.max-size, or add a disk.
+              runbook_url: docs/operations/runbook.md#lvmdthinpoolcannotgrow
+      - {alertname: LvmdThinPoolCannotGrow, eval_time: 6m, exp_alerts: []}
+
+  - name: a host does not enforce IO limits
+    interval: 1m
+    input_series:
+      - series: lvmd_reconciler_unenforced_volumes{node="a", volume_group="vg0"}
+        values: 2x10
+      - series: lvmd_reconciler_unenforced_volumes{node="b", volume_group="vg0"}
+        values: 0x10
+    alert_rule_test:
+      - {alertname: LvmdIoLimitsNotEnforced, eval_time: 9m, exp_alerts: []}
+      - alertname: LvmdIoLimitsNotEnforced
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {node: a, volume_group: vg0, severity: warning}
+            exp_annotations:
+              summary: The IO limits of volumes are not in force.
+              description: >-
+                Volume group vg0 on a has 2 such volume(s). Check that the node uses cgroup v2, and
+                io-limit-cgroups in lvmd.yaml.
+              runbook_url: docs/operations/runbook.md#lvmdiolimitsnotenforced
+
   - name: a volume group is unhealthy
     interval: 1m
     input_series:

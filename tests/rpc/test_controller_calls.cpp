@@ -76,9 +76,9 @@ TEST_CASE("the capabilities are the calls that are served [C-CALL-1, C-CALL-2]",
                                Rpc::EXPAND_VOLUME,        Rpc::VOLUME_CONDITION,
                                Rpc::GET_VOLUME,           Rpc::SINGLE_NODE_MULTI_WRITER,
                                Rpc::GET_SNAPSHOT,         Rpc::GET_VOLUME_HEALTH,
-                               Rpc::LIST_VOLUME_HEALTH};
+                               Rpc::LIST_VOLUME_HEALTH,   Rpc::MODIFY_VOLUME};
   CHECK(capabilities_of(rig) == expected);
-  CHECK(send(*rig.controller, &Stub::ControllerModifyVolume).code() == Code::kUnimplemented);
+  CHECK(send(*rig.controller, &Stub::ControllerModifyVolume).code() == Code::kInvalidArgument);
 }
 
 TEST_CASE("a call that waits ends shortly before its client's deadline [C-CALL-3, C-WAIT-2]",

@@ -9,10 +9,10 @@ from pathlib import Path
 # The older of Ubuntu 22.04 and RHEL 9, and LVM 2.03.11.
 _NEWEST = {"GLIBC": (2, 34), "GLIBCXX": (3, 4, 29), "CXXABI": (1, 3, 13), "GCC": (7, 0, 0),
            "LIBSYSTEMD": (249,), "MOUNT": (2, 37), "BLKID": (2, 37), "OPENSSL": (3, 0, 0),
-           "ZLIB": (1, 2, 11), "DM": (1, 2, 175)}
+           "ZLIB": (1, 2, 11), "DM": (1, 2, 175), "CRYPTSETUP": (2, 4)}
 _OF_HOST = re.compile(
     r"ld-linux.*|lib(c|m|gcc_s|stdc\+\+|z|ssl|crypto|systemd|seccomp|mount|blkid|lvm2cmd|devmapper"
-    r"|devmapper-event|prometheus-cpp-core)\.so\..*")
+    r"|devmapper-event|cryptsetup|prometheus-cpp-core)\.so\..*")
 
 
 def problems(program: Path) -> list[str]:

@@ -20,13 +20,15 @@ namespace {
 constexpr off_t kMiB = off_t{1} << 20;
 
 std::vector<std::string> command(const std::string& device, const fs_types::FsType& type,
-                                 const std::optional<std::string>& uuid) {
+                                 const std::optional<std::string>& uuid,
+                                 std::span<const std::string> options) {
   std::string words = fmt::format("mkfs.{} -q {}", type.name, type.mkfs_options);
   if (uuid) words += fmt::format(" {}", type.mkfs_uuid_option);
   std::vector<std::string> arguments;
   for (const auto word : std::views::split(words, ' '))
     arguments.emplace_back(word.begin(), word.end());
   if (uuid) arguments.back() += *uuid;
+  arguments.insert(arguments.end(), options.begin(), options.end());
   arguments.push_back(device);
   return arguments;
 }
@@ -61,7 +63,8 @@ Result<off_t> size_of(const std::string& path) {
 }  // namespace
 
 Status make_filesystem(const std::string& device_path, std::string_view type,
-                       const std::optional<std::string>& uuid) {
+                       const std::optional<std::string>& uuid,
+                       std::span<const std::string> options) {
   const auto* const kind = fs_types::find(type);
   if (kind == nullptr)
     return fail(Code::kInvalidArgument, "lvmd cannot create a file system of type \"{}\"", type);
@@ -72,7 +75,7 @@ Status make_filesystem(const std::string& device_path, std::string_view type,
                 "{} has {} MiB, but {} needs at least {} MiB: expand the volume", device_path,
                 size / kMiB, type, kind->min_mkfs_mib);
 
-  const std::vector<std::string> program = command(device_path, *kind, uuid);
+  const std::vector<std::string> program = command(device_path, *kind, uuid, options);
   ASSIGN_OR_RETURN(const auto done, run_to_completion(program));
   if (done.status.succeeded()) return {};
   Error failed = make_error(Code::kInternal, "{} on {} {}: {}", program.front(), device_path,

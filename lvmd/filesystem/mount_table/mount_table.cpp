@@ -108,15 +108,20 @@ constexpr std::string_view kDev = "/dev";
 constexpr std::string_view kMapped = "/mapper/";
 constexpr std::string_view kNumbered = "dm-";
 
+std::optional<model::VolumeName> volume_named(std::string_view name) {
+  auto encrypted = model::parse_mapping_name(name);
+  return encrypted ? encrypted : model::parse_dm_device_name(name);
+}
+
 std::optional<model::VolumeName> volume_at(const std::filesystem::path& device) {
-  return model::parse_dm_device_name(first_line(device / "dm" / "name"));
+  return volume_named(first_line(device / "dm" / "name"));
 }
 
 // `node` is relative to /dev. The kernel appends "//deleted" to the path of a removed node.
 std::optional<model::VolumeName> volume_of_node(std::string_view node,
                                                 const std::filesystem::path& sysfs) {
   const std::string_view name = node.substr(node.rfind('/') + 1);
-  if (node == fmt::format("{}{}", kMapped, name)) return model::parse_dm_device_name(name);
+  if (node == fmt::format("{}{}", kMapped, name)) return volume_named(name);
   if (node == fmt::format("/{}", name) && name.starts_with(kNumbered))
     return volume_at(sysfs / "block" / name);
   return std::nullopt;

@@ -153,6 +153,24 @@ Status DmControl::resume(std::uint64_t number) const {
   return {};
 }
 
+Status DmControl::suspend(std::uint64_t number) const {
+  dm_ioctl request = header(sizeof(dm_ioctl), number);
+  request.flags = DM_SUSPEND_FLAG;
+  if (::ioctl(fd_.get(), DM_DEV_SUSPEND, &request) != 0)
+    return fail_errno(errno, "suspend a device");
+  return {};
+}
+
+Result<std::optional<std::uint64_t>> DmControl::number_of(std::string_view name) const {
+  dm_ioctl request = header(sizeof(dm_ioctl), 0);
+  if (name.size() >= sizeof request.name) return std::nullopt;
+  name.copy(&request.name[0], name.size());
+  if (::ioctl(fd_.get(), DM_DEV_STATUS, &request) == 0)
+    return std::optional<std::uint64_t>{request.dev};
+  if (errno == ENXIO) return std::nullopt;
+  return control_error(errno);
+}
+
 Result<bool> DmControl::remove(std::string_view uuid) const {
   ASSIGN_OR_RETURN(auto request, header_for(uuid));
   if (::ioctl(fd_.get(), DM_DEV_REMOVE, &request) == 0 || errno == ENXIO) return true;

@@ -43,6 +43,9 @@ class DmControl {
   // Returns nullopt if no device has this number.
   [[nodiscard]] Result<std::optional<DeviceInfo>> info(std::uint64_t number) const;
 
+  // Returns the number of the device with this name, or nullopt if there is none.
+  [[nodiscard]] Result<std::optional<std::uint64_t>> number_of(std::string_view name) const;
+
   // Returns the devices that the live table refers to, or nothing if the device does not exist.
   [[nodiscard]] Result<std::vector<std::uint64_t>> dependencies(std::uint64_t number);
 
@@ -58,6 +61,9 @@ class DmControl {
   // Makes the inactive table live, if there is one, and resumes I/O. Can block on underlying
   // devices. udev receives a change event without LVM's flags and keeps its data for the device.
   [[nodiscard]] Status resume(std::uint64_t number) const;
+  // Freezes the file system on the device, waits for its I/O, and queues further I/O.
+  [[nodiscard]] Status suspend(std::uint64_t number) const;
+
   // Removes the device. Returns false if it is open, and true if it is removed or does not exist.
   // The remove event has no LVM cookie, so udev's rules start no process for it.
   [[nodiscard]] Result<bool> remove(std::string_view uuid) const;

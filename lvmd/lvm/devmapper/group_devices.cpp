@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lvmd/lvm/devmapper/mapping.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::devmapper {
@@ -67,7 +68,14 @@ Result<std::vector<std::string>> resume_volumes(std::string_view vg_name, std::s
     for (const ListedDevice& device : resumer.listed())
       if (is_device_of(device.name, mapped)) RETURN_IF_ERROR(resumer.visit(device.number));
   }
-  return std::move(resumer).resumed();
+  std::vector<std::string> resumed = std::move(resumer).resumed();
+  for (const std::string& volume : volumes) {
+    ASSIGN_OR_RETURN(const auto mapping, Mapping::find(vg_name, volume));
+    if (!mapping || !mapping->state().suspended || !mapping->state().live_table) continue;
+    RETURN_IF_ERROR(mapping->resume());
+    resumed.push_back(model::mapping_name(vg_name, volume));
+  }
+  return resumed;
 }
 
 Result<std::vector<GroupDevice>> list_group_devices(std::string_view vg_id) {

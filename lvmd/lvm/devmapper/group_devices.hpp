@@ -16,7 +16,8 @@ namespace lvmd::devmapper {
 
 // Resumes devices that a killed process left suspended, and returns their names. This covers the
 // LVs named in `volumes` and the VG's devices below them, such as a thin pool, even if they are
-// open. Lower devices are resumed first. Can block on the underlying disks. Idempotent.
+// open, and their dm-crypt mappings. Lower devices are resumed first. Can block on the underlying
+// disks. Idempotent.
 //
 // Each device keeps its live table. An inactive table is discarded, because only LVM knows whether
 // it matches the metadata. Devices without a live table are skipped.

@@ -5,6 +5,7 @@ devmapper = static_library(
   'device_name.cpp',
   'dm_control.cpp',
   'group_devices.cpp',
+  'mapping.cpp',
   'pv_watch.cpp',
   'target_status.cpp',
   'uevent_listener.cpp',

@@ -9,6 +9,7 @@
 #include "internal/mount.pb.h"
 #include "lib/base/result.hpp"
 #include "lvmd/filesystem/paths/kubelet_target.hpp"
+#include "lvmd/model/device_class.hpp"
 
 namespace lvmd::mounts {
 
@@ -19,9 +20,10 @@ struct JobLimits {
   std::span<const std::string> volume_groups;
   // Nullopt if the CSI driver is disabled.
   std::optional<filesystem::KubeletRoot> kubelet{};
+  std::span<const model::MkfsOptionClass> mkfs_option_classes{};
 };
 
-// Returns a copy of the job with the mount roots and kubelet's root from `limits`. Returns
+// Returns a copy of the job with the roots and the mkfs options from `limits`. Returns
 // InvalidArgument if the job has no operation, or names a volume group, target, file system or
 // mount option that is not permitted. Pure.
 [[nodiscard]] Result<internal::MountJob> checked_mount_job(const internal::MountJob& job,

@@ -12,6 +12,7 @@
 #include "lib/base/failpoint.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/fs_types/fs_type.hpp"
+#include "lvmd/mounts/mounter/encryption.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/volume.hpp"
 
@@ -92,11 +93,15 @@ Result<v1::GrowFileSystemResponse> expand_mount(const OpenVolume& volume, const 
 
 Result<v1::GrowFileSystemResponse> expand_file_system(const internal::VolumeDevice& device,
                                                       std::span<const std::string> roots) {
+  RETURN_IF_ERROR(expand_mapping(device));
   ASSIGN_OR_RETURN(const auto volume, open_volume(device));
   RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.begun");
   ASSIGN_OR_RETURN(const auto below, mounts_below_roots(roots));
   const auto mounts = mounts_of(below, volume.number);
+  // The mapping of a raw block volume is all that there is to expand.
+  if (mounts.empty() && device.encrypted() && device.recorded_fs_type().empty())
+    return v1::GrowFileSystemResponse{};
   if (mounts.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} is not mounted below a mount root or by kubelet: mount it first",

@@ -4,9 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/log.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
+#include "lvmd/mounts/mounter/encryption.hpp"
 #include "lvmd/mounts/mounter/expansion.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/mounting.hpp"
@@ -27,9 +29,34 @@ Status put(Result<Value> done, Value& reply) {
 Result<internal::Mounts> unmount_job(const internal::UnmountVolume& job,
                                      const std::vector<std::string>& roots,
                                      const filesystem::KubeletRoot& kubelet) {
-  if (!job.has_kubelet_target()) return unmount(job, roots);
-  ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.kubelet_target()));
-  return unmount(target, kubelet);
+  if (job.has_kubelet_target()) {
+    ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.kubelet_target()));
+    ASSIGN_OR_RETURN(auto removed, unmount(target, kubelet));
+    if (!job.close().empty()) RETURN_IF_ERROR(close_mapping("", job.close()));
+    return removed;
+  }
+  ASSIGN_OR_RETURN(auto removed, unmount(job, roots));
+  if (job.device().encrypted())
+    RETURN_IF_ERROR(close_mapping(job.device().volume_group(), job.device().name()));
+  if (!job.has_device())
+    for (const internal::MountedVolume& mount : removed.mounts())
+      if (!mount.name().empty()) RETURN_IF_ERROR(close_mapping(mount.volume_group(), mount.name()));
+  return removed;
+}
+
+// Calls `use` while an encrypted volume is open.
+template <typename Use>
+Result<internal::Mounts> unlocked(const internal::VolumeDevice& device,
+                                  const std::string& passphrase, bool may_format, const Use& use) {
+  if (!device.encrypted()) return use();
+  if (!passphrase.empty()) RETURN_IF_ERROR(unlock(device, passphrase, may_format));
+  const Status expanded = expand_mapping(device);
+  auto used = expanded ? use() : Result<internal::Mounts>{std::unexpected(expanded.error())};
+  // kubelet does not unstage a volume that it could not stage.
+  if (!used)
+    if (const Status closed = close_mapping(device.volume_group(), device.name()); !closed)
+      log::warning(closed.error().message);
+  return used;
 }
 
 Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
@@ -46,7 +73,9 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
       RETURN_IF_ERROR(check_links(kubelet.path, directory));
   switch (job.job_case()) {
     case internal::MountJob::kMount:
-      return put(mount_volume(job.mount(), roots), *reply.mutable_mounts());
+      return put(unlocked(job.mount().device(), job.passphrase(), job.mount().format(),
+                          [&] { return mount_volume(job.mount(), roots); }),
+                 *reply.mutable_mounts());
     case internal::MountJob::kUnmount:
       return put(unmount_job(job.unmount(), roots, kubelet), *reply.mutable_mounts());
     case internal::MountJob::kList:
@@ -56,9 +85,14 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
     case internal::MountJob::kUsage:
       return put(usage_of(job.usage(), all_roots, kubelet), *reply.mutable_usage());
     case internal::MountJob::kStage:
-      return put(stage_volume(job.stage(), kubelet), *reply.mutable_mounts());
+      return put(unlocked(job.stage().device(), job.passphrase(), /*may_format=*/true,
+                          [&] { return stage_volume(job.stage(), kubelet); }),
+                 *reply.mutable_mounts());
     case internal::MountJob::kPublish:
       return put(publish_volume(job.publish(), kubelet), *reply.mutable_mounts());
+    case internal::MountJob::kChangePassphrase:
+      reply.mutable_mounts();
+      return change_passphrase(job.change_passphrase());
     case internal::MountJob::JOB_NOT_SET:
       break;
   }

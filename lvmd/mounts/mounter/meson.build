@@ -1,11 +1,13 @@
-mounter_deps = [content_dep, ipc_dep, mount_table_dep]
+mounter_deps = [content_dep, devmapper_dep, ipc_dep, libcryptsetup_dep, mount_table_dep]
 mounter = static_library(
   'mounter',
   'bind.cpp',
   'content.cpp',
   'directory.cpp',
+  'encryption.cpp',
   'expansion.cpp',
   'job.cpp',
+  'luks.cpp',
   'mounted.cpp',
   'mounting.cpp',
   'published_device.cpp',

@@ -14,6 +14,8 @@
 
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
+#include "lvmd/ipc/convert.hpp"
+#include "lvmd/lvm/devmapper/mapping.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
@@ -61,11 +63,12 @@ std::optional<model::VolumeName> volume_of(filesystem::DeviceNumber device,
   const std::string directory =
       fmt::format("{}/{}:{}/dm/", block_devices, device.major, device.minor);
   const std::string uuid = first_line(directory + "uuid");
+  if (uuid.starts_with("CRYPT-")) return model::parse_mapping_name(first_line(directory + "name"));
   if (!uuid.starts_with("LVM-") || uuid.size() != kVolumeUuidLength) return std::nullopt;
   return model::parse_dm_device_name(first_line(directory + "name"));
 }
 
-Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
+Result<OpenVolume> open_logical_volume(const internal::VolumeDevice& device) {
   OpenVolume volume{.name = fmt::format("{}/{}", device.volume_group(), device.name()),
                     .number = {.major = device.major(), .minor = device.minor()},
                     .read_only = !device.writable(),
@@ -74,7 +77,8 @@ Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
                     .record_first = device.record_first(),
                     .adopted = device.adopted(),
                     .may_hold_old_data = device.may_hold_old_data(),
-                    .uuid = device.uuid()};
+                    .uuid = device.uuid(),
+                    .mkfs = ipc::from_proto(device.mkfs())};
   if (device.mode() == internal::VolumeDevice::BLOCK)
     volume.content.mode = model::VolumeMode::kBlock;
   const std::string mapped =
@@ -96,6 +100,29 @@ Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
   int read_only = 0;
   if (::ioctl(volume.fd.get(), BLKROGET, &read_only) == 0 && read_only != 0)
     volume.read_only = true;
+  return volume;
+}
+
+Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
+  ASSIGN_OR_RETURN(auto volume, open_logical_volume(device));
+  if (!device.encrypted()) return volume;
+  ASSIGN_OR_RETURN(const auto mapping,
+                   devmapper::Mapping::find(device.volume_group(), device.name()));
+  if (!mapping || !mapping->state().live_table)
+    return fail(Code::kFailedPrecondition,
+                "encrypted volume {} is not open: stage or mount it with its passphrase",
+                volume.name)
+        .because(reason::kNotMounted);
+  volume.number = {.major = mapping->state().major, .minor = mapping->state().minor};
+  const std::string mapped =
+      "/dev/mapper/" + model::mapping_name(device.volume_group(), device.name());
+  volume.path =
+      is_device(mapped, volume.number) ? mapped : fmt::format("/dev/dm-{}", volume.number.minor);
+  volume.fd.reset(::open(volume.path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!volume.fd ||
+      volume_of(volume.number) != model::VolumeName{device.volume_group(), device.name()})
+    return not_active(volume, "its mapping was removed");
+  volume.read_only = volume.read_only || mapping->state().read_only;
   return volume;
 }
 

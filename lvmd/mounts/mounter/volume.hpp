@@ -10,6 +10,7 @@
 #include "lib/base/unique_fd.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/mount_table/mount_table.hpp"
+#include "lvmd/model/device_class.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/model/ownership.hpp"
 
@@ -21,7 +22,7 @@ namespace lvmd::mounts::mounter {
 [[nodiscard]] Status lock(int fd, std::string_view what);
 
 // Returns the logical volume that has this device number, or nullopt for other devices and for
-// LVM's internal layers. `block_devices` is a sysfs path that tests override.
+// LVM's internal layers. A mapping counts as its volume. Tests override `block_devices`.
 [[nodiscard]] std::optional<model::VolumeName> volume_of(
     filesystem::DeviceNumber device, const std::string& block_devices = "/sys/dev/block");
 
@@ -45,6 +46,7 @@ struct OpenVolume {
   // A thick volume that TopoLVM created. LVM zeroed only its first 4 KiB.
   bool may_hold_old_data = false;
   std::string uuid{};
+  model::MkfsOptionClass mkfs{};
 
   // Returns a view for the functions in lib/fs_types. The view must not outlive this object.
   [[nodiscard]] fs_types::Device device() const;
@@ -52,8 +54,12 @@ struct OpenVolume {
 
 [[nodiscard]] Result<std::uint64_t> device_bytes(const OpenVolume& volume);
 
-// Opens the device. Returns FailedPrecondition if the device number no longer belongs to the volume
+// Opens the LV. Returns FailedPrecondition if the device number no longer belongs to the volume
 // [P-MOUNT-3].
+[[nodiscard]] Result<OpenVolume> open_logical_volume(const internal::VolumeDevice& device);
+
+// Opens the device that has the volume's content: the LV, or the mapping of an encrypted volume.
+// Returns FailedPrecondition (NOT_MOUNTED) if that mapping does not exist.
 [[nodiscard]] Result<OpenVolume> open_volume(const internal::VolumeDevice& device);
 
 }  // namespace lvmd::mounts::mounter

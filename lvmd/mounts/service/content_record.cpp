@@ -48,7 +48,10 @@ void submit_block(const volumes::Backend& backend, MounterClient& mounters,
                   const internal::MountJob& job, const internal::VolumeDevice& device,
                   MounterClient::Callback done) {
   if (device.mode() == internal::VolumeDevice::BLOCK) return mounters.submit(job, std::move(done));
-  const bool is_required = device.mode() == internal::VolumeDevice::FILESYSTEM;
+  // The tag forbids a new LUKS header, so it follows the first one, when a pod gets the device.
+  if (device.encrypted() && job.has_stage()) return mounters.submit(job, std::move(done));
+  const bool is_required =
+      device.mode() == internal::VolumeDevice::FILESYSTEM || device.encrypted();
   record_content(
       backend, device, {.mode = model::VolumeMode::kBlock},
       [&mounters, job, is_required, done = std::move(done)](const volumes::ChangeResult& outcome) {
@@ -73,7 +76,10 @@ void submit_file_system(const volumes::Backend& backend, MounterClient& mounters
                    [&mounters, job, result, done](const volumes::ChangeResult& outcome) {
                      if (!result->mounts().mounts(0).awaits_record()) return done(result);
                      if (!outcome) return done(std::unexpected(outcome.error()));
-                     mounters.submit(job, done);
+                     // The first mounter has opened the volume, and a key takes long to derive.
+                     internal::MountJob second = job;
+                     second.clear_passphrase();
+                     mounters.submit(std::move(second), done);
                    });
   };
   internal::MountJob first = job;

@@ -43,6 +43,9 @@ class MountService final : public v1::MountService::CallbackService {
                                        v1::GrowFileSystemResponse* response) override;
   server::UnaryReactor* GetUsage(server::Context* context, const v1::GetUsageRequest* request,
                                  v1::GetUsageResponse* response) override;
+  server::UnaryReactor* ChangePassphrase(server::Context* context,
+                                         const v1::ChangePassphraseRequest* request,
+                                         v1::ChangePassphraseResponse* response) override;
   grpc::ServerWriteReactor<v1::VolumesInUse>* Watch(server::Context* context,
                                                     const v1::WatchMountsRequest* request) override;
 
@@ -139,6 +142,13 @@ server::UnaryReactor* MountService::GetUsage(server::Context* context,
                                              v1::GetUsageResponse* response) {
   return checked_call(*context, host_.record("GetUsage", *context, log::Priority::kDebug), *request,
                       [response](const internal::MountReply& reply) { *response = reply.usage(); });
+}
+
+server::UnaryReactor* MountService::ChangePassphrase(server::Context* context,
+                                                     const v1::ChangePassphraseRequest* request,
+                                                     v1::ChangePassphraseResponse* /*response*/) {
+  return checked_call(*context, host_.record("ChangePassphrase", *context, log::Priority::kInfo),
+                      *request, [](const internal::MountReply& /*reply*/) {});
 }
 
 grpc::ServerWriteReactor<v1::VolumesInUse>* MountService::Watch(

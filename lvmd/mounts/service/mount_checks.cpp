@@ -29,6 +29,7 @@ Result<CheckedMount> named_volume(const model::ClassCatalog& catalog, const Requ
 internal::VolumeDevice& device_of(internal::MountJob& job) {
   if (job.has_unmount()) return *job.mutable_unmount()->mutable_device();
   if (job.has_grow()) return *job.mutable_grow();
+  if (job.has_change_passphrase()) return *job.mutable_change_passphrase()->mutable_device();
   if (job.has_usage()) return *job.mutable_usage()->mutable_device();
   return *job.mutable_mount()->mutable_device();
 }
@@ -97,6 +98,7 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
   mount.set_format(request.format());
   *mount.mutable_options() = request.options();
   mount.set_bind_from(request.bind_from());
+  checked->job.set_passphrase(request.passphrase());
   return checked;
 }
 
@@ -136,6 +138,34 @@ Result<CheckedMount> check(const model::ClassCatalog& catalog, std::span<const s
   return checked;
 }
 
+Result<CheckedMount> check(const model::ClassCatalog& catalog,
+                           std::span<const std::string> /*roots*/,
+                           const v1::ChangePassphraseRequest& request) {
+  ASSIGN_OR_RETURN(auto checked, named_volume(catalog, request));
+  if (request.new_passphrase() == request.old_passphrase())
+    return wrong_together("new_passphrase", "new_passphrase must differ from old_passphrase");
+  checked.job.mutable_change_passphrase()->set_old_passphrase(request.old_passphrase());
+  checked.job.mutable_change_passphrase()->set_new_passphrase(request.new_passphrase());
+  return checked;
+}
+
+Status check_passphrase(const internal::VolumeDevice& device, std::string_view field,
+                        const std::string& passphrase) {
+  constexpr std::size_t kMaxBytes = 8192;
+  if (passphrase.size() > kMaxBytes)
+    return wrong_together(field, fmt::format("{} has more than {} bytes", field, kMaxBytes));
+  if (device.encrypted() == !passphrase.empty()) return {};
+  if (device.encrypted())
+    return fail(Code::kFailedPrecondition, "volume {} is encrypted, but {} is missing or empty",
+                device.name(), field)
+        .because(reason::kWrongPassphrase)
+        .with(key::kField, field);
+  return wrong_together(field,
+                        fmt::format("{} is set, but volume {} is not encrypted and would store "
+                                    "plaintext: create an encrypted volume",
+                                    field, device.name()));
+}
+
 Status fill_in_device(const model::ClassCatalog& catalog, const volumes::ReadModel& read_model,
                       model::Caller caller, CheckedMount& mount) {
   const bool is_root = caller == model::Caller::kRoot;
@@ -144,13 +174,20 @@ Status fill_in_device(const model::ClassCatalog& catalog, const volumes::ReadMod
     return {};
   }
   const bool mounts = mount.job.has_mount();
-  ASSIGN_OR_RETURN(auto device,
-                   volumes::find_device(read_model, *mount.device_class, mount.volume, caller,
-                                        mounts ? volumes::Reads::kYes : volumes::Reads::kNo));
+  ASSIGN_OR_RETURN(
+      auto device,
+      volumes::find_device(read_model, *mount.device_class, mount.volume, caller,
+                           mounts || mount.job.has_change_passphrase() ? volumes::Reads::kYes
+                                                                       : volumes::Reads::kNo));
   if (mounts && !is_root && device.mode() == internal::VolumeDevice::BLOCK)
     return fail(Code::kPermissionDenied,
                 "only root may mount volume {}, because a pod has written it as a raw block device",
                 mount.volume);
+  if (mounts) RETURN_IF_ERROR(check_passphrase(device, "passphrase", mount.job.passphrase()));
+  if (const auto& change = mount.job.change_passphrase(); mount.job.has_change_passphrase()) {
+    RETURN_IF_ERROR(check_passphrase(device, "old_passphrase", change.old_passphrase()));
+    RETURN_IF_ERROR(check_passphrase(device, "new_passphrase", change.new_passphrase()));
+  }
   // The device of a mount that is to be removed may not exist any more.
   if (!mount.job.has_unmount()) RETURN_IF_ERROR(volumes::check_active(device));
   device_of(mount.job).Swap(&device);

@@ -38,6 +38,15 @@ struct CheckedMount {
                                          std::span<const std::string> roots,
                                          const v1::GetUsageRequest& request);
 
+[[nodiscard]] Result<CheckedMount> check(const model::ClassCatalog& catalog,
+                                         std::span<const std::string> roots,
+                                         const v1::ChangePassphraseRequest& request);
+
+// Refuses an encrypted volume without a passphrase, and a plain volume with one, because its caller
+// expects encryption [P-CRYPT-3]. `field` says where the passphrase comes from.
+[[nodiscard]] Status check_passphrase(const internal::VolumeDevice& device, std::string_view field,
+                                      const std::string& passphrase);
+
 // Adds the volume's device to the job. Returns the errors of volumes::find_device(), or
 // FailedPrecondition if the job needs an active volume and the volume is inactive. Restricts an
 // unmount by target to the volumes that the caller may use.

@@ -69,10 +69,12 @@ class SupervisorModule final : public supervisor::Module {
   SupervisorModule(const supervisor::ModuleContext& context, supervisor::Host& host)
       : host_(host),
         volume_groups_(context.config.volume_groups()),
+        mkfs_option_classes_(context.config.catalog.mkfs_option_classes),
         movers_({.limits = context.config.transfers,
                  .program = context.program_directory + "/lvmd-mover",
                  .settings = settings(context),
-                 .volume_groups = [this] { return volume_groups_; }},
+                 .volume_groups = [this] { return volume_groups_; },
+                 .mkfs_option_classes = [this] { return mkfs_option_classes_; }},
                 make_launcher(record_directory(context)),
                 [&host](const internal::TransferReply& reply) {
                   internal::ControlFrame frame;
@@ -89,6 +91,7 @@ class SupervisorModule final : public supervisor::Module {
 
   void reconfigure(const config::Config& config) override {
     volume_groups_ = config.volume_groups();
+    mkfs_option_classes_ = config.catalog.mkfs_option_classes;
   }
 
   void add_setup(internal::ServerSetup& setup) const override {
@@ -136,6 +139,7 @@ class SupervisorModule final : public supervisor::Module {
 
   supervisor::Host& host_;
   std::vector<std::string> volume_groups_;
+  std::vector<model::MkfsOptionClass> mkfs_option_classes_;
   internal::TransferSetup setup_;
   Movers movers_;
   ResticProbe restic_;

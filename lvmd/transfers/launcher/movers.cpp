@@ -108,6 +108,8 @@ void Movers::handle(internal::TransferRequest request) {
 void Movers::start(std::uint64_t number, internal::MoverJob& job) {
   const auto now = wall_clock();
   *job.mutable_settings() = spec_.settings;
+  if (job.device().has_mkfs())
+    ipc::resolve(*job.mutable_device()->mutable_mkfs(), spec_.mkfs_option_classes());
   if (auto valid = check_mover_job(job, spec_.limits, spec_.volume_groups(), spec_.sysfs); !valid)
     return send_reply(number, valid);
   const TransferKey key{.operation = job.operation(), .id = job.id()};

@@ -41,6 +41,10 @@ struct MoversSpec {
   // Returns the currently configured volume groups.
   std::function<std::vector<std::string>()> volume_groups;
   std::filesystem::path sysfs{"/sys"};
+  // Returns the currently configured classes.
+  std::function<std::vector<model::MkfsOptionClass>()> mkfs_option_classes = [] {
+    return std::vector<model::MkfsOptionClass>{};
+  };
 };
 
 // Starts and cancels mover processes on request. Not thread-safe.

@@ -78,6 +78,7 @@ StepResult<Snapshot> create_file_backup(const Task& task, const SnapshotTags& ta
 
 // Returns why a file-level backup is impossible, to follow "volume X", or "" if it is possible.
 std::string_view file_backup_obstacle(const Task& task) {
+  if (task.job.device().encrypted()) return "is encrypted, and a backup has no passphrase";
   if (task.job.device().mode() == internal::VolumeDevice::BLOCK)
     return "is a raw block volume, which lvmd never mounts for a backup";
   if (task.job.device().mode() != internal::VolumeDevice::FILESYSTEM)
@@ -108,7 +109,8 @@ StepResult<Snapshot> create_snapshot(const Task& task) {
                           .mode = files ? v1::MODE_FILES : v1::MODE_BLOCKS,
                           .fs_type = task.contents.fs_type.value_or(device.recorded_fs_type()),
                           .size_bytes = task.volume.size_bytes,
-                          .block_volume = device.mode() == internal::VolumeDevice::BLOCK};
+                          .block_volume = device.mode() == internal::VolumeDevice::BLOCK,
+                          .encrypted = device.encrypted()};
   return files ? create_file_backup(task, tags) : create_block_backup(task, tags);
 }
 

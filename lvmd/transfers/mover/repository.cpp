@@ -83,6 +83,7 @@ StepResult<void> inspect_backups(const Task& task) {
     backup.set_mode(tags.mode);
     backup.set_fs_type(tags.fs_type);
     backup.set_block_volume(tags.block_volume);
+    backup.set_encrypted(tags.encrypted);
   }
   return {};
 }

@@ -46,6 +46,7 @@ constexpr std::string_view kBackupTag = "lvmd.v1.backup=";
 constexpr std::string_view kModeTag = "lvmd.v1.mode=";
 constexpr std::string_view kFsTag = "lvmd.v1.fs=";
 constexpr std::string_view kSizeTag = "lvmd.v1.size=";
+constexpr std::string_view kEncryptedTag = "lvmd.v1.encryption=luks2";
 constexpr std::string_view kBlockVolumeTag = "lvmd.v1.volume-mode=block";
 constexpr std::string_view kFiles = "files";
 constexpr std::string_view kBlocks = "blocks";
@@ -63,6 +64,7 @@ std::vector<std::string> to_tags(const SnapshotTags& tags) {
       fmt::format("{}{}", kSizeTag, tags.size_bytes)};
   if (!tags.fs_type.empty()) strings.push_back(fmt::format("{}{}", kFsTag, tags.fs_type));
   if (tags.block_volume) strings.emplace_back(kBlockVolumeTag);
+  if (tags.encrypted) strings.emplace_back(kEncryptedTag);
   return strings;
 }
 
@@ -78,6 +80,7 @@ SnapshotTags parse_tags(const std::vector<std::string>& strings) {
     if (string.starts_with(kModeTag) && value(kModeTag) == kBlocks) tags.mode = v1::MODE_BLOCKS;
     if (string.starts_with(kFsTag)) tags.fs_type = value(kFsTag);
     if (string == kBlockVolumeTag) tags.block_volume = true;
+    if (string == kEncryptedTag) tags.encrypted = true;
     if (string.starts_with(kSizeTag))
       tags.size_bytes = parse_number<std::uint64_t>(value(kSizeTag)).value_or(0);
   }

@@ -30,6 +30,8 @@ struct SnapshotTags {
   std::string fs_type;
   std::uint64_t size_bytes = 0;
   bool block_volume = false;
+  // The backup has the LUKS header and ciphertext, and `size_bytes` includes the header.
+  bool encrypted = false;
 
   friend bool operator==(const SnapshotTags&, const SnapshotTags&) = default;
 };

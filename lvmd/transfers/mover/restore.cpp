@@ -11,6 +11,7 @@
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/content/mkfs.hpp"
 #include "lvmd/filesystem/paths/mount_rules.hpp"
+#include "lvmd/ipc/convert.hpp"
 #include "lvmd/transfers/mover/file_node.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
 #include "lvmd/transfers/mover/task.hpp"
@@ -22,6 +23,18 @@ namespace {
 std::unexpected<TransferFailure> volume_failed(const Task& task, const Error& error) {
   return failed(code::kVolumeMount, cause::kMoverFailed,
                 fmt::format("volume {}: {}", task.volume.name, describe(error)));
+}
+
+// [P-CRYPT-6]
+StepResult<void> check_encryption(const Task& task, const SnapshotTags& tags) {
+  if (tags.encrypted == task.job.device().encrypted() &&
+      (!tags.encrypted || tags.mode == v1::MODE_BLOCKS))
+    return {};
+  const auto kind = [](bool encrypted) { return encrypted ? "encrypted" : "not encrypted"; };
+  return failed(code::kRestore, cause::kMoverFailed,
+                fmt::format("the volume in the backup was {0}, but volume {1} is {2}: restore onto "
+                            "a volume that is {0}",
+                            kind(tags.encrypted), task.volume.name, kind(!tags.encrypted)));
 }
 
 StepResult<void> check_size(const Task& task, const SnapshotTags& tags) {
@@ -61,7 +74,9 @@ StepResult<void> erase_earlier_attempt(const Task& task, v1::Mode mode) {
 StepResult<void> make_file_system(const Task& task, const std::string& type) {
   const std::string device{kDevicePath};
   const std::string uuid = uuid_of_restore(task.job.id());
-  if (auto made = filesystem::make_filesystem(device, type, uuid); !made)
+  const auto options = ipc::from_proto(task.job.device().mkfs()).arguments(type);
+  if (!options) return volume_failed(task, options.error());
+  if (auto made = filesystem::make_filesystem(device, type, uuid, *options); !made)
     return volume_failed(task, made.error());
   return {};
 }
@@ -214,6 +229,7 @@ StepResult<void> restore(const Task& task) {
   task.transfer().set_mode(tags.mode);
   if (known_type) task.transfer().set_fs_type(tags.fs_type);
   task.transfer().set_block_volume(tags.block_volume);
+  RETURN_IF_ERROR(check_encryption(task, tags));
   RETURN_IF_ERROR(check_size(task, tags));
   if (task.job.mark() != internal::RESTORE_MARK_BEGUN)
     return verify_untagged_volume(task, snapshot, tags);

@@ -13,6 +13,7 @@
 #include "lib/base/clock.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
+#include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
 #include "lvmd/model/health.hpp"
@@ -82,6 +83,10 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
          .text = fmt::format("thin pool {0}/{1} is out of data space: extend it (lvextend "
                              "--size +1G {0}/{1}), or remove volumes",
                              group.name, pool)});
+  for (const model::ThinPoolTarget* pool : model::autoextended_pools(catalog, group.name))
+    if (std::string obstacle = model::next_extension(group, *pool).obstacle; !obstacle.empty())
+      warnings.push_back(
+          {.subject = fmt::format("extension of {}", pool->name), .text = std::move(obstacle)});
   for (const std::string& pool : unmonitored_pools(group, catalog))
     warnings.push_back(
         {.subject = fmt::format("monitoring of {}", pool),

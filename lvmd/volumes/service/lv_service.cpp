@@ -37,8 +37,10 @@ Result<std::optional<std::string>> value_of(const server::Context& context, cons
   return std::string{begin->second.data(), begin->second.size()};
 }
 
-// Adds the owner, claim and restore tags from the call's metadata to a request that creates a
-// volume. Returns InvalidArgument if a value is invalid or repeated.
+using Changed = ChangeResult::value_type;
+
+}  // namespace
+
 Status add_mutable_tags(const server::Context& context, internal::WorkerRequest& request) {
   if (!request.has_create() && !request.has_snapshot()) return {};
   auto& tags = request.has_create() ? *request.mutable_create()->mutable_marks()
@@ -66,10 +68,6 @@ Status add_mutable_tags(const server::Context& context, internal::WorkerRequest&
   tags.Add(model::restore_begun_tag(*restore));
   return {};
 }
-
-using Changed = ChangeResult::value_type;
-
-}  // namespace
 
 template <typename Request>
 server::UnaryReactor* LvService::change(std::string_view method, server::Context& context,
@@ -104,7 +102,7 @@ server::UnaryReactor* LvService::ResizeLV(server::Context* context,
                                           const proto::ResizeLVRequest* request,
                                           proto::ResizeLVResponse* response) {
   return change("ResizeLV", *context, *request, [response](const Changed& lv) {
-    if (lv) response->set_size_bytes(static_cast<std::int64_t>(lv->size.value));
+    if (lv) response->set_size_bytes(static_cast<std::int64_t>(model::usable_size(*lv).value));
   });
 }
 

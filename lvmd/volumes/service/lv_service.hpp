@@ -12,6 +12,11 @@
 
 namespace lvmd::volumes {
 
+// Adds the owner, claim and restore tags from the call's metadata to a request that creates a
+// volume. Returns InvalidArgument if a value is invalid or repeated.
+[[nodiscard]] Status add_mutable_tags(const server::Context& context,
+                                      internal::WorkerRequest& request);
+
 class LvService final : public proto::LVService::CallbackService {
  public:
   // `backend` and `host` must outlive the service.

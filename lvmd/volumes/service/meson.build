@@ -1,4 +1,4 @@
-volume_service_deps = [server_dep, lvmd_proto_dep, lvmd_v1_services_dep]
+volume_service_deps = [cgroup_dep, server_dep, lvmd_proto_dep, lvmd_v1_services_dep]
 volume_service = static_library(
   'volume_service',
   'backend.cpp',
@@ -15,6 +15,7 @@ volume_service = static_library(
   'status_service.cpp',
   'vg_service.cpp',
   'volume_device.cpp',
+  'volume_service.cpp',
   'worker_client.cpp',
   dependencies: volume_service_deps,
   kwargs: module_options,

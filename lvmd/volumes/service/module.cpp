@@ -9,6 +9,7 @@
 #include "lvmd/volumes/service/owner_service.hpp"
 #include "lvmd/volumes/service/status_service.hpp"
 #include "lvmd/volumes/service/vg_service.hpp"
+#include "lvmd/volumes/service/volume_service.hpp"
 
 namespace lvmd::volumes {
 namespace {
@@ -38,7 +39,8 @@ class ServerModuleImpl final : public ServerModule {
         lv_service_(backend_, host),
         vg_service_(backend_, host),
         owner_service_(backend_, host),
-        status_service_(backend_, host) {
+        status_service_(backend_, host),
+        volume_service_(backend_, host) {
     for (const internal::HiddenVolumesOfGroup& hidden : setup.hidden())
       backend_.hide(hidden.volume_group(), {hidden.names().begin(), hidden.names().end()});
   }
@@ -48,7 +50,7 @@ class ServerModuleImpl final : public ServerModule {
 
   std::vector<grpc::Service*> services(server::SocketKind kind) override {
     if (kind == server::SocketKind::kFull)
-      return {&lv_service_, &owner_service_, &status_service_, &vg_service_};
+      return {&lv_service_, &owner_service_, &status_service_, &vg_service_, &volume_service_};
     if (kind == server::SocketKind::kReadOnly) return {&status_service_, &vg_service_};
     return {};
   }
@@ -91,6 +93,7 @@ class ServerModuleImpl final : public ServerModule {
   VgService vg_service_;
   OwnerService owner_service_;
   StatusService status_service_;
+  VolumeService volume_service_;
 };
 
 }  // namespace

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "lib/base/reason.hpp"
+#include "lvmd/cgroup/io_max.hpp"
+#include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/membership.hpp"
@@ -35,9 +37,13 @@ void add_group_conditions(Backend& backend, v1::ListVolumesResponse& response) {
     condition.set_volume_group(name);
     const auto health = backend.health().check("vg/" + name);
     condition.set_serving(health && health->serves);
-    if (const auto group = backend.read_model().group(name))
-      condition.set_degraded_volumes(
-          static_cast<std::uint32_t>(model::degraded_volumes(**group).size()));
+    const auto group = backend.read_model().group(name);
+    if (!group) continue;
+    const auto catalog = backend.catalog();
+    condition.set_degraded_volumes(
+        static_cast<std::uint32_t>(model::degraded_volumes(**group).size()));
+    condition.set_blocked_pools(model::count_blocked_pools(**group, *catalog));
+    condition.set_unenforced_volumes(cgroup::IoMax{catalog->io_cgroups}.count_problems(**group));
   }
 }
 
@@ -98,7 +104,7 @@ v1::ListVolumesResponse list_volumes_with_owners(const model::ClassCatalog& cata
       volume.set_device_class(device_class.name);
       volume.set_volume_group(device_class.volume_group);
       volume.set_path(lv.path);
-      volume.set_size_bytes(static_cast<std::int64_t>(lv.size.value));
+      volume.set_size_bytes(static_cast<std::int64_t>(model::usable_size(lv).value));
       if (const auto owner = model::owner_of(lv.tags)) volume.set_owner(std::string{*owner});
     }
   }

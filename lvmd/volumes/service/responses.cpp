@@ -89,7 +89,7 @@ void fill(proto::LogicalVolume& message, const model::LogicalVolume& lv) {
     message.set_dev_minor(lv.device->minor);
   }
   for (std::string& tag : model::caller_tags(lv.tags)) message.add_tags(std::move(tag));
-  message.set_size_bytes(static_cast<std::int64_t>(lv.size.value));
+  message.set_size_bytes(static_cast<std::int64_t>(model::usable_size(lv).value));
   message.set_path(lv.path);
   message.set_attr(lv.attr);
 }

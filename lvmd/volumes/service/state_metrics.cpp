@@ -7,8 +7,12 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/features.hpp"
+#include "lvmd/cgroup/io_max.hpp"
+#include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/health.hpp"
+#include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/service/health_tracker.hpp"
 #include "lvmd/volumes/service/responses.hpp"
 
@@ -110,6 +114,35 @@ void add_pool_states(const model::ClassCatalog& catalog, const ReadModel& read_m
   states.move_to(families);
 }
 
+void add_features(const model::ClassCatalog& catalog, const ReadModel& read_model,
+                  const std::vector<GroupActivity>& groups,
+                  std::vector<prometheus::MetricFamily>& families) {
+  Gauges users{"lvmd_volume_group_feature_volumes", "Volumes that use an optional feature."};
+  Gauges blocked{"lvmd_volume_group_blocked_pools",
+                 "Thin pools that have reached their threshold and cannot grow."};
+  Gauges unenforced{"lvmd_volume_group_unenforced_volumes",
+                    "Volumes whose IO limits are not in force."};
+  const cgroup::IoMax limits{catalog.io_cgroups};
+  for (const GroupActivity& activity : groups) {
+    const auto group = read_model.group(activity.volume_group);
+    if (!group) continue;
+    const prometheus::ClientMetric::Label label{.name = "volume_group",
+                                                .value = activity.volume_group};
+    blocked.add({label}, std::uint64_t{model::count_blocked_pools(**group, catalog)});
+    unenforced.add({label}, std::uint64_t{limits.count_problems(**group)});
+    const auto count = [&](std::string_view name, const auto& uses) {
+      users.add({label, {.name = "feature", .value = std::string{name}}},
+                static_cast<double>(std::ranges::count_if((*group)->logical_volumes, uses)));
+    };
+    count(feature::kEncryption, [](const auto& lv) { return model::format_of(lv.tags).encrypted; });
+    count(feature::kIoLimits,
+          [](const auto& lv) { return !model::io_limits_of(lv).is_unlimited(); });
+    count(feature::kMkfsOptions,
+          [](const auto& lv) { return !model::format_of(lv.tags).mkfs_option_class.empty(); });
+  }
+  for (Gauges* const gauges : {&users, &blocked, &unenforced}) gauges->move_to(families);
+}
+
 bool is_usable(const model::VolumeGroup& group, const model::ClassCatalog& catalog) {
   return std::ranges::any_of(catalog.device_classes, [&](const model::DeviceClass& device_class) {
     return device_class.volume_group == group.name && model::available(group, device_class);
@@ -142,6 +175,7 @@ std::vector<prometheus::MetricFamily> state_metrics(const model::ClassCatalog& c
   std::vector<prometheus::MetricFamily> families;
   add_classes(catalog, read_model, node, families);
   add_pool_states(catalog, read_model, families);
+  add_features(catalog, read_model, groups, families);
   Gauges usable{"lvmd_volume_group_usable",
                 "1 if a volume can be created in any device class of the volume group, else 0."};
   Gauges size{"lvmd_volume_group_size_bytes", "Size of all extents of the volume group."};

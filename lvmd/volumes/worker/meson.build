@@ -1,4 +1,13 @@
-worker_deps = [content_dep, fs_types_dep, ipc_dep, lvm_command_dep, mount_table_dep, state_dep]
+worker_deps = [
+  cgroup_dep,
+  content_dep,
+  fs_types_dep,
+  ipc_dep,
+  lvm_command_dep,
+  mount_table_dep,
+  state_dep,
+  threads_dep,
+]
 worker = static_library(
   'worker',
   'erasure/eraser.cpp',
@@ -12,11 +21,14 @@ worker = static_library(
   'execution/new_volume.cpp',
   'execution/udev.cpp',
   'execution/volume_node.cpp',
+  'monitoring/monitor.cpp',
+  'monitoring/throttle.cpp',
   'plan/checks.cpp',
   'plan/commands.cpp',
   'plan/intent.cpp',
   'plan/plan.cpp',
   'plan/removal.cpp',
+  'plan_execution.cpp',
   'recovery/recovery.cpp',
   'recovery/repair.cpp',
   'service_loop.cpp',

@@ -75,6 +75,7 @@ Status ServiceLoop::run() {
 }
 
 Result<ServiceLoop::Next> ServiceLoop::next_event() {
+  if (worker_.monitor().due() == 0ms && worker_.monitor().step()) RETURN_IF_ERROR(report());
   if (!deferred_.empty()) {
     const internal::WorkerRequest request = std::move(deferred_.front());
     deferred_.pop_front();
@@ -87,7 +88,11 @@ Result<ServiceLoop::Next> ServiceLoop::next_event() {
       {.fd = channels_.signals.get(), .events = POLLIN, .revents = 0},
   }};
   const auto due = worker_.due();
-  if (::poll(polled.data(), polled.size(), poll_timeout(due)) < 0) {
+  int timeout = poll_timeout(due);
+  if (const auto check = worker_.monitor().due();
+      check && (timeout < 0 || check->count() < timeout))
+    timeout = static_cast<int>(check->count());
+  if (::poll(polled.data(), polled.size(), timeout) < 0) {
     if (errno == EINTR) return Next::kContinue;
     return fail_errno(errno, "poll");
   }
@@ -138,7 +143,9 @@ Result<ServiceLoop::Next> ServiceLoop::work() {
 
 Status ServiceLoop::report() {
   RETURN_IF_ERROR(send_hidden(worker_.hidden()));
-  return send_state(worker_.group().read());
+  model::VgState state = worker_.group().read();
+  worker_.monitor().update(state);
+  return send_state(std::move(state));
 }
 
 Result<ServiceLoop::Next> ServiceLoop::on_control() {
@@ -190,6 +197,7 @@ Result<ServiceLoop::Next> ServiceLoop::handle(const internal::WorkerRequest& req
   postpone_trim();
   if (request.has_recover()) return on_recover();
   ChangeOutcome outcome = execute(request);
+  worker_.monitor().update(outcome.state);
   internal::WorkerEvent event;
   internal::WorkerReply& reply = *event.mutable_reply();
   reply.set_id(request.id());

@@ -7,26 +7,17 @@
 #include <type_traits>
 #include <utility>
 
-#include "lib/base/failpoint.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
-#include "lvmd/volumes/worker/execution/device_checks.hpp"
 #include "lvmd/volumes/worker/execution/event_sink.hpp"
-#include "lvmd/volumes/worker/execution/kernel_state.hpp"
-#include "lvmd/volumes/worker/execution/new_volume.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/checks.hpp"
-#include "lvmd/volumes/worker/plan/commands.hpp"
-#include "lvmd/volumes/worker/plan/removal.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
 
 using std::chrono_literals::operator""ms;
-
-// After this time, the health check names the flush before a snapshot.
-constexpr std::chrono::seconds kFlushTimeout{60};
 
 ChangeOutcome failed(Error error, model::VgState state) {
   if (error.code == Code::kResourceExhausted && state.group)
@@ -34,12 +25,6 @@ ChangeOutcome failed(Error error, model::VgState state) {
       error.message +=
           fmt::format(". {} bytes are being erased and will be free later", size.value);
   return {.volume = std::unexpected(std::move(error)), .state = std::move(state)};
-}
-
-// Returns nullptr if the volume does not exist.
-Result<const model::LogicalVolume*> find(const model::VgState& state, std::string_view volume) {
-  if (!state.group) return std::unexpected(state.group.error());
-  return state.group->find(volume);
 }
 
 std::string_view source_of(const SnapshotRequest& request) { return request.source; }
@@ -68,7 +53,9 @@ VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEve
       recovery_(catalog_, intents_, group_, executor_, events),
       repair_(volume_group_, std::move(setup.activated), executor_, recovery_),
       erasures_(catalog_, intents_, group_, executor_, events,
-                std::bind_front(&VolumeGroupWorker::remove_erased, this)) {}
+                std::bind_front(&VolumeGroupWorker::remove_erased, this)),
+      monitor_(catalog_, group_, executor_, recovery_,
+               std::bind_front(&VolumeGroupWorker::execute_plan, this)) {}
 
 std::optional<std::chrono::milliseconds> VolumeGroupWorker::due() const {
   std::optional<std::chrono::milliseconds> first;
@@ -178,138 +165,11 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
     static_cast<void>(erasures_.reclaim_and_schedule(state));
   if (!done) return failed(done.error(), std::move(state));
   if (supersedes) recover();
-  const auto lv = find(state, request.name);
+  const auto lv = find_in(state, request.name);
   if (!lv) return failed(lv.error(), std::move(state));
   std::optional<model::LogicalVolume> volume;
   if (*lv != nullptr) volume = **lv;
   return {.volume = std::move(volume), .state = std::move(state)};
-}
-
-Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) {
-  const Intent& intent = plan.intent;
-  std::optional<model::LogicalVolume> before;
-  if (const model::LogicalVolume* const lv = state.group->find(intent.volume)) before = *lv;
-  if (intent.kind == Intent::Kind::kRemove) {
-    RETURN_IF_ERROR(check_unused(state.group->id, *before));
-    RETURN_IF_ERROR(prepare_removal(intents_, *state.group, *before, intent.erase));
-  }
-  if (const model::LogicalVolume* const source = state.group->find(plan.flushed_volume)) {
-    const auto flushing = executor_.report_step("syncfs", source->name, kFlushTimeout);
-    RETURN_IF_ERROR(flush_for_snapshot(*source));
-  }
-  RETURN_IF_ERROR(begin(intent));
-  failpoint("worker.begun");
-  Status done;
-  if (intent.kind == Intent::Kind::kRemove) {
-    done = execute_removal(plan, *before, state);
-  } else {
-    for (const lvm::LvmCommand& command : plan.commands)
-      if (done) {
-        done = executor_.run(command);
-        failpoint("worker.ran");
-      }
-    if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
-    state = group_.read();
-    if (done) done = finish(intent, before, state);
-  }
-  // The lvm program may have died during the change.
-  if (!done) recovery_.resume();
-  failpoint("worker.finished");
-  if (done) {
-    done = end(intent);
-  } else {
-    done = std::unexpected(recover_from(std::move(done.error()), intent, state));
-    state = group_.read();
-  }
-  failpoint("worker.ended");
-  return done;
-}
-
-Status VolumeGroupWorker::sync_device_size(const std::string& volume, model::VgState& state) {
-  const model::LogicalVolume* const lv = state.group->find(volume);
-  if (lv == nullptr || check_device_size(*lv)) return {};
-  const Intent intent{.kind = Intent::Kind::kResize,
-                      .volume = volume,
-                      .vg_id = state.group->id,
-                      .seqno = state.group->seqno,
-                      .lv_id = lv->id,
-                      .ownership = {}};
-  RETURN_IF_ERROR(begin(intent));
-  recover();
-  state = group_.read();
-  return check_recovered(volume);
-}
-
-Status VolumeGroupWorker::commit(const Plan& plan, model::VgState& state) {
-  if (plan.only_if_blank) {
-    const auto probing = executor_.report_step("blkid", plan.intent.volume, kProbeTimeout);
-    RETURN_IF_ERROR(check_blank(*state.group->find(plan.intent.volume)));
-  }
-  failpoint("worker.marking");
-  Status done;
-  for (const lvm::LvmCommand& command : plan.commands)
-    if (done) done = executor_.run(command);
-  if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
-  failpoint("worker.marked");
-  state = group_.read();
-  return done;
-}
-
-Status VolumeGroupWorker::execute_removal(const Plan& plan, const model::LogicalVolume& lv,
-                                          model::VgState& state) {
-  // Another process may remove volumes while it holds LVM's lock. These must not count as lost.
-  model::VolumeGroup before = *state.group;
-  const auto read_again = [&] {
-    if (auto now = group_.read(); now.group) before = *std::move(now.group);
-  };
-  Status done;
-  for (const lvm::LvmCommand& command : plan.commands)
-    if (done) {
-      done = executor_.run(command, read_again);
-      failpoint("worker.ran");
-    }
-  state = group_.read();
-  // lvremove deactivates the volume before its commit, which can fail.
-  if (const auto left = find(state, lv.name);
-      lv.is_active() && left && *left && !(*left)->is_active()) {
-    if (const auto active = executor_.run(activate_command(executor_.path(lv.name))); !active)
-      log::warning(
-          fmt::format("{} was not removed and is not active: {}. Run `lvchange -ay {}`",
-                      executor_.path(lv.name), active.error().message, executor_.path(lv.name)),
-          {{log::kVg, volume_group_}, {log::kLv, lv.name}});
-    state = group_.read();
-  }
-  if (!state.group) return done ? std::unexpected(state.group.error()) : done;
-  // Only the state shows whether the volume exists: a command may fail after its commit.
-  if (const model::LogicalVolume* const left = state.group->find(lv.name)) {
-    if (!done) return done;
-    RETURN_IF_ERROR(check_no_dependents(*state.group, *left));
-    return fail(Code::kInternal, "{} still exists after lvremove", lv.path);
-  }
-  remove_links(lv, executor_);
-  RETURN_IF_ERROR(check_no_volume_lost(before, *state.group, lv));
-  return done ? check_kernel(*state.group, lv) : done;
-}
-
-Status VolumeGroupWorker::remove_erased(const model::LogicalVolume& lv, model::VgState& state) {
-  if (state.group->find(lv.name) == nullptr) return {};
-  RETURN_IF_ERROR(check_recovered(lv.pool));
-  return execute_plan(plan_remove_unchecked(*state.group, lv, model::Erase::kNone), state);
-}
-
-Status VolumeGroupWorker::finish(const Intent& intent,
-                                 const std::optional<model::LogicalVolume>& before,
-                                 const model::VgState& after) {
-  ASSIGN_OR_RETURN(const auto lv, find(after, intent.volume));
-  if (lv == nullptr)
-    return fail(Code::kInternal, "{} does not exist after the {} operation",
-                executor_.path(intent.volume), to_string(intent.kind));
-  RETURN_IF_ERROR(check_kernel(*after.group, before.value_or(*lv)));
-  if (!intent.hides_volume()) return {};
-  if (lv->size < intent.ownership.size)
-    return fail(Code::kInternal, "LVM created {} with {} instead of {} bytes", lv->path,
-                lv->size.value, intent.ownership.size.value);
-  return make_ready(*lv, intent, executor_);
 }
 
 Error VolumeGroupWorker::explain(const model::VolumeGroup& group, const Plan& plan, Error error) {
@@ -340,7 +200,7 @@ Error VolumeGroupWorker::explain(const model::VolumeGroup& group, const Plan& pl
 }
 
 Error VolumeGroupWorker::recover_from(Error cause, Intent intent, const model::VgState& after) {
-  const model::LogicalVolume* const lv = find(after, intent.volume).value_or(nullptr);
+  const model::LogicalVolume* const lv = find_in(after, intent.volume).value_or(nullptr);
   const bool exists = lv != nullptr && intent.refers_to(*lv);
   Status recovered;
   if (intent.hides_volume()) {

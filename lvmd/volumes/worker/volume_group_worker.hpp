@@ -12,6 +12,7 @@
 
 #include "lib/base/result.hpp"
 #include "lvmd/lvm/command/lvm_runner.hpp"
+#include "lvmd/lvm/devmapper/mapping.hpp"
 #include "lvmd/lvm/devmapper/uevent_listener.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/membership.hpp"
@@ -21,6 +22,7 @@
 #include "lvmd/volumes/worker/execution/group_reader.hpp"
 #include "lvmd/volumes/worker/execution/intent_log.hpp"
 #include "lvmd/volumes/worker/execution/lvm_executor.hpp"
+#include "lvmd/volumes/worker/monitoring/monitor.hpp"
 #include "lvmd/volumes/worker/plan/plan.hpp"
 #include "lvmd/volumes/worker/recovery/recovery.hpp"
 #include "lvmd/volumes/worker/recovery/repair.hpp"
@@ -72,6 +74,9 @@ class VolumeGroupWorker {
   void receive_uevents() { udev_backlog_.update(); }
 
   [[nodiscard]] GroupReader& group() { return group_; }
+  // The periodic duties. They go ahead of requests.
+  [[nodiscard]] Monitor& monitor() { return monitor_; }
+
   // Returns the incomplete volumes, which clients must not see.
   [[nodiscard]] std::vector<std::string> hidden() const { return intents_.hidden(); }
 
@@ -82,6 +87,12 @@ class VolumeGroupWorker {
   [[nodiscard]] ChangeOutcome change_tags(const TagsRequest& request, model::Caller caller);
 
  private:
+  // Returns nullptr if the volume does not exist.
+  [[nodiscard]] static Result<const model::LogicalVolume*> find_in(const model::VgState& state,
+                                                                   std::string_view volume) {
+    RETURN_IF_ERROR(state.group);
+    return state.group->find(volume);
+  }
   // Returns the pending uevents. Treats a read error as a loss of events.
   [[nodiscard]] devmapper::BlockEvents drain_uevents();
 
@@ -93,6 +104,12 @@ class VolumeGroupWorker {
                                      model::Caller caller);
   // Executes a plan that has commands. Updates `state` to the state after the change.
   [[nodiscard]] Status execute_plan(const Plan& plan, model::VgState& state);
+  // Flushes the source of a snapshot, and returns its mapping if it has one.
+  [[nodiscard]] Result<std::optional<devmapper::Mapping>> flush_source(const Plan& plan,
+                                                                       model::VgState& state);
+  // Runs the commands. LVM does not freeze a file system above dm-crypt, so the first command runs
+  // while `mapping` is suspended [P-CRYPT-5].
+  [[nodiscard]] Status run_commands(const Plan& plan, std::optional<devmapper::Mapping> mapping);
   // Like execute_plan(), for a plan that is a single LVM commit and needs no intent.
   [[nodiscard]] Status commit(const Plan& plan, model::VgState& state);
   [[nodiscard]] Status execute_removal(const Plan& plan, const model::LogicalVolume& lv,
@@ -132,6 +149,7 @@ class VolumeGroupWorker {
   Recovery recovery_;
   Repair repair_;
   Erasures erasures_;
+  Monitor monitor_;
 };
 
 }  // namespace lvmd::volumes::worker

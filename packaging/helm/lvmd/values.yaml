@@ -73,12 +73,17 @@ sidecars:
   attacher: {tag: v4.12.0, extraArgs: []}
 
 # By name. To omit one of these, set it to null. The other keys of a class are default, fsType,
-# reclaimPolicy, volumeBindingMode, mountOptions and parameters.
+# reclaimPolicy, volumeBindingMode, mountOptions, parameters, mkfsOptionClass, ioLimits, and
+# encryption: {secretName: NAME, secretNamespace: NAMESPACE}.
 storageClasses:
   lvmd-thick:
     deviceClass: thick
   lvmd-thin:
     deviceClass: thin
+
+# IO limits that a claim can change to while it is in use, by name. They need Kubernetes 1.34. Like
+# ioLimits above, each has any of readBytesPerSecond, writeBytesPerSecond, readIops and writeIops.
+volumeAttributesClasses: {}
 
 snapshots:
   # Runs csi-snapshotter.

@@ -1,8 +1,8 @@
 # `./dev manifests` generates this file from the chart's controller/admission-policy.yaml.
 # Restricts the permissions of rbac.yaml to what csi-controller writes. It can create and delete
-# LogicalVolumes. Of an existing one it can only change the size and the annotation that requests an
-# expansion, and release it once it is being deleted. So a compromised csi-controller cannot report
-# a volume that does not exist.
+# LogicalVolumes. Of an existing one it can only change the size, the IO limits and the annotation
+# that requests an expansion, and release it once it is being deleted. So a compromised
+# csi-controller cannot report a volume that does not exist.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -44,11 +44,11 @@ spec:
       messageExpression: >-
         'csi-controller may not write the ' + request.subResource + ' of a LogicalVolume'
     - expression: >-
-        variables.newSpec.all(key, key == 'size' || (key in variables.oldSpec
+        variables.newSpec.all(key, key in ['size', 'ioLimits'] || (key in variables.oldSpec
         && variables.oldSpec[key] == variables.newSpec[key]))
         && variables.oldSpec.all(key, key in variables.newSpec)
       reason: Forbidden
-      message: csi-controller may change nothing in the spec of a LogicalVolume except the size
+      message: csi-controller may change nothing in the spec of a LogicalVolume except the size and ioLimits
     - expression: >-
         variables.newAnnotations.all(key, key == variables.resizeRequest
         || (key in variables.oldAnnotations

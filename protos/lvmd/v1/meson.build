@@ -3,7 +3,7 @@ lvmd_v1_message_sources = []
 lvmd_v1_message_headers = []
 lvmd_v1_service_sources = []
 lvmd_v1_service_headers = []
-foreach name : ['mount', 'owner', 'status', 'transfer']
+foreach name : ['mount', 'owner', 'status', 'transfer', 'volume']
   messages = custom_target(
     'lvmd.v1.' + name + '.proto',
     input: name + '.proto',

@@ -43,3 +43,22 @@ TEST_CASE("a mount root is a plain absolute path, not /, and not nested [P-CFG-5
   }));
   CHECK(error_of(with_roots(list)) == "lvmd.yaml:4: mount-roots" + place + ": " + reason);
 }
+
+TEST_CASE("IO limits apply to the pods of both cgroup drivers, or to io-limit-cgroups [P-IO-2]",
+          "[config]") {
+  const auto cgroups = [](const std::string& keys) {
+    return config_of("device-classes: [{name: a, volume-group: vg, default: true, erase: zero}]\n" +
+                     std::string{keys})
+        .catalog.io_cgroups;
+  };
+  CHECK(cgroups("csi: {}\n") ==
+        std::vector<std::string>{"/sys/fs/cgroup/kubepods.slice", "/sys/fs/cgroup/kubepods"});
+  CHECK(cgroups("") == std::vector<std::string>{"/sys/fs/cgroup/system.slice",
+                                                "/sys/fs/cgroup/user.slice",
+                                                "/sys/fs/cgroup/machine.slice"});
+  CHECK(cgroups("csi: {}\nio-limit-cgroups: [/sys/fs/cgroup/db.slice]\n") ==
+        std::vector<std::string>{"/sys/fs/cgroup/db.slice"});
+  for (const char* const list : {"[db.slice]", "[/]", "[/a/../b]", "[/a, /a/b]", "/a"})
+    CHECK_THAT(error_of(std::string{kOneClass} + "io-limit-cgroups: " + list + "\n"),
+               Catch::StartsWith("lvmd.yaml:4: io-limit-cgroups"));
+}

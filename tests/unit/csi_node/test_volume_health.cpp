@@ -2,6 +2,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "lvmd/csi_node/volume_health.hpp"
 #include "tests/catch_runner/catch.hpp"
@@ -21,6 +22,7 @@ struct Sample {
   std::uint32_t major = 253;
   v1::GetUsageResponse usage;
   filesystem::ScratchTree block_devices;
+  std::vector<std::string> io_cgroups;
 
   Sample() { pool.pool_condition.emplace(); }
 
@@ -36,7 +38,7 @@ struct Sample {
     volumes::ResolvedVolume handled{.group = group, .volume = group->find("pvc-1"), .device = {}};
     handled.device.set_major(major);
     handled.device.set_minor(7);
-    return health_of(handled, usage, block_devices.path);
+    return health_of(handled, usage, io_cgroups, block_devices.path);
   }
 };
 
@@ -125,4 +127,40 @@ TEST_CASE("a volume with another leg is usable while a physical volume is missin
   REQUIRE(health.health_statuses_size() == 2);
   CHECK(health.health_statuses(0).status() == ::csi::v1::DEGRADED);
   CHECK(health.health_statuses(1).status() == ::csi::v1::DEGRADED);
+}
+
+TEST_CASE("the condition of a volume says that its IO limits are not in force [P-IO-4]", "[csi]") {
+  const filesystem::ScratchTree cgroups;
+  Sample sample;
+  sample.volume.tags = {"lvmd.v1:io=wbps=8192/wiops=100"};
+  sample.volume.device = model::DeviceState{.major = 253, .minor = 7};
+  sample.io_cgroups = {(cgroups.path / "a").string(), (cgroups.path / "b").string()};
+  const auto write = [&cgroups](const std::string& name, const std::string& lines) {
+    static_cast<void>(cgroups.write(name + "/io.max", lines));
+  };
+  const std::string other = "253:70 rbps=max wbps=8192 riops=max wiops=100\n";
+  const std::string own = "253:7 rbps=max wbps=8192 riops=max wiops=100\n";
+  std::string problem = "not in force";
+  SECTION("no limits, and no io controller") {
+    sample.volume.tags.clear();
+    problem.clear();
+  }
+  SECTION("the only cgroup that exists has them") {
+    write("b", other + own);
+    problem.clear();
+  }
+  SECTION("no io controller") { problem = "use cgroup v2"; }
+  SECTION("only another device has them") { write("a", other); }
+  SECTION("a value differs") { write("a", "253:7 rbps=max wbps=8192 riops=max wiops=max\n"); }
+  SECTION("one cgroup lacks them") {
+    write("a", own);
+    write("b", "");
+  }
+  const auto health = sample.health();
+  REQUIRE(health.health_statuses_size() == (problem.empty() ? 0 : 1));
+  CHECK(condition_of(health).abnormal() == !problem.empty());
+  if (problem.empty()) return;
+  CHECK(health.health_statuses(0).status() == ::csi::v1::DEGRADED);
+  CHECK(health.health_statuses(0).reason() == "IoLimitsNotEnforced");
+  CHECK(condition_of(health).message().contains(problem));
 }

@@ -165,3 +165,19 @@ TEST_CASE("an overprovision ratio below 1, or NaN, is rejected", "[channel]") {
       GENERATE(0.0, 0.99, std::numeric_limits<double>::quiet_NaN()));
   CHECK_FALSE(ipc::from_proto(catalog));
 }
+
+TEST_CASE("autoextend, mkfs option classes and cgroups survive the conversion", "[ipc]") {
+  model::ClassCatalog catalog;
+  model::DeviceClass& thin = catalog.device_classes.emplace_back();
+  thin.name = "thin";
+  thin.volume_group = "vg0";
+  thin.thin_pool = model::ThinPoolTarget{.name = "pool", .overprovision_ratio = 2};
+  thin.thin_pool->autoextend = model::Autoextend{
+      .threshold_percent = 80, .step = {1}, .step_percent = 2, .max_size = {3}, .reserve = {4}};
+  model::MkfsOptionClass& big = catalog.mkfs_option_classes.emplace_back();
+  big.name = "big";
+  big.options["ext4"] = {"-m0"};
+  big.options["xfs"] = {};
+  catalog.io_cgroups = {"/sys/fs/cgroup/kubepods"};
+  CHECK(ipc::from_proto(ipc::to_proto(catalog)).value() == catalog);
+}

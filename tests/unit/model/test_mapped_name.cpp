@@ -24,3 +24,11 @@ TEST_CASE("a name that does not consist of group and volume is rejected", "[mode
   CAPTURE(name);
   CHECK_FALSE(parse_dm_device_name(name));
 }
+
+TEST_CASE("the name of a mapping is never that of a volume [P-CRYPT-2]", "[model]") {
+  const std::string name = mapping_name("vg-a", "pvc-1");
+  CHECK(parse_mapping_name(name).value() == VolumeName{"vg-a", "pvc-1"});
+  CHECK_FALSE(parse_dm_device_name(name));
+  CHECK_FALSE(parse_mapping_name(dm_device_name("vg", "lvmdcrypt")));
+  CHECK_FALSE(parse_mapping_name(dm_device_name("vg", "lv-lvmdcrypt")));
+}

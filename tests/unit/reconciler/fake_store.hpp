@@ -159,6 +159,7 @@ class FakeService : public client::VolumeService {
   std::map<std::string, std::string> restores;
   // The claims for which volumes were created.
   std::map<std::string, std::string> claims;
+  std::map<std::string, client::VolumeFormat> formats;
   bool knows_owners = true;
   std::vector<UnusableClass> unusable;
   // set_owner() calls this at its end.
@@ -198,7 +199,8 @@ class FakeService : public client::VolumeService {
   }
   Result<Quantity> create(const client::VolumeName& volume, const std::string& option_class,
                           Quantity size, const std::string& owner, const std::string& restore,
-                          const std::string& claim) override {
+                          const std::string& claim, const client::VolumeFormat& format) override {
+    formats[volume.name] = format;
     calls.push_back("create " + volume.name + " " + option_class);
     if (!restore.empty()) restores[volume.name] = restore;
     if (error) return std::unexpected(*error);
@@ -215,6 +217,11 @@ class FakeService : public client::VolumeService {
     owners[volume.name] = owner;
     claims[volume.name] = claim;
     return volumes[volume.name] = size;
+  }
+  Status set_io_limits(const client::VolumeName& /*volume*/, const std::string& limits) override {
+    calls.push_back("limit " + limits);
+    if (error) return std::unexpected(*error);
+    return {};
   }
   Result<Quantity> resize(const client::VolumeName& volume, Quantity size) override {
     calls.push_back("resize " + volume.name);

@@ -199,7 +199,7 @@ void Erasures::start_next(model::VgState& state) {
 
 Status Erasures::start(const model::LogicalVolume& lv, model::VgState& state) {
   RETURN_IF_ERROR(check_erasable(*state.group, lv));
-  RETURN_IF_ERROR(check_unused(state.group->id, lv));
+  RETURN_IF_ERROR(check_unused(*state.group, lv));
   limit_backlog(lv.name, executor_);
   for (const lvm::LvmCommand& command :
        make_writable_commands(state.name, lv, needs_udev_sync(*state.group, lv)))

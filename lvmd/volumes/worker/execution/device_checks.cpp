@@ -17,6 +17,7 @@
 #include "lvmd/filesystem/content/signatures.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
+#include "lvmd/lvm/devmapper/mapping.hpp"
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 
@@ -39,13 +40,26 @@ Failure in_use(const model::LogicalVolume& lv, const std::vector<std::string>& u
       .with(key::kHolder, users.empty() ? "" : users.front());
 }
 
+Status remove_unused_mapping(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  if (!model::format_of(lv.tags).encrypted) return {};
+  ASSIGN_OR_RETURN(const auto mapping, devmapper::Mapping::find(group.name, lv.name));
+  if (!mapping) return {};
+  const model::DeviceState& device = mapping->state();
+  ASSIGN_OR_RETURN(const auto users, filesystem::describe_device_uses(device.major, device.minor));
+  if (!users.empty()) return in_use(lv, users, device);
+  ASSIGN_OR_RETURN(const bool removed, mapping->remove());
+  if (!removed) return in_use(lv, users, device);
+  return {};
+}
+
 }  // namespace
 
-Status check_unused(std::string_view vg_id, const model::LogicalVolume& lv) {
+Status check_unused(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  RETURN_IF_ERROR(remove_unused_mapping(group, lv));
   devmapper::DeviceMapper device_mapper;
   const auto deadline = std::chrono::steady_clock::now() + kCloseTimeout;
   for (;;) {
-    ASSIGN_OR_RETURN(const auto device, device_mapper.device(vg_id, lv.id));
+    ASSIGN_OR_RETURN(const auto device, device_mapper.device(group.id, lv.id));
     if (!device) return {};
     const model::DeviceState& now = *device;
     if (now.open_count == 0) {
@@ -78,20 +92,20 @@ Status check_blank(const model::LogicalVolume& lv) {
       .because(reason::kVolumeNotBlank);
 }
 
-Status flush_for_snapshot(const model::LogicalVolume& lv) {
-  if (!lv.is_active()) return {};
-  const filesystem::DeviceNumber number{.major = lv.device->major, .minor = lv.device->minor};
+Status flush_for_snapshot(const model::DeviceState& device, bool always) {
+  const filesystem::DeviceNumber number{.major = device.major, .minor = device.minor};
   ASSIGN_OR_RETURN(const auto table, filesystem::read_mount_table());
   for (const filesystem::MountPoint& mount : table) {
     const fs_types::FsType* const type = fs_types::find(mount.fs_type);
-    if (mount.device != number || type == nullptr || type->is_frozen_by_suspend ||
+    if (mount.device != number || type == nullptr || (type->is_frozen_by_suspend && !always) ||
         mount.read_only || filesystem::mounted_at(table, mount.target) != &mount)
       continue;
     const UniqueFd root{
         ::open(mount.target.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)};
     // The mount is of a single file, or it is gone.
     if (!root && (errno == ENOTDIR || errno == ENOENT)) continue;
-    if (root && ::syncfs(root.get()) == 0) return {};
+    // A damaged file system must not prevent a snapshot that does not depend on the flush.
+    if ((root && ::syncfs(root.get()) == 0) || type->is_frozen_by_suspend) return {};
     return fail_errno(errno, fmt::format("flush {} before its snapshot", mount.target));
   }
   return {};

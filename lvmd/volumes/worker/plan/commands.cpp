@@ -76,6 +76,14 @@ Status check_identical(const model::LogicalVolume& existing, const VolumeSpec& s
         .because(reason::kNameTaken)
         .with(key::kDeviceClass, spec.device_class.name)
         .with(key::kExisting, model::kind_of(existing));
+  const model::Format requested = model::format_of(spec.mutable_tags);
+  const model::Format actual = model::format_of(existing.tags);
+  if (requested.encrypted != actual.encrypted)
+    return differs(existing, "encrypted", fmt::to_string(requested.encrypted),
+                   fmt::to_string(actual.encrypted));
+  if (requested.mkfs_option_class != actual.mkfs_option_class)
+    return differs(existing, "mkfs_option_class", requested.mkfs_option_class,
+                   actual.mkfs_option_class);
   const auto ownership = model::ownership_of(existing.tags);
   return ownership ? check_owned(existing, *ownership, spec) : check_unowned(existing, spec);
 }

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "lib/base/reason.hpp"
+#include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
 #include "lvmd/model/layout.hpp"
@@ -43,6 +44,11 @@ std::vector<std::string> variable_tags(const VolumeSpec& spec) {
   std::vector<std::string> tags = spec.caller_tags;
   tags.insert(tags.end(), spec.mutable_tags.begin(), spec.mutable_tags.end());
   return tags;
+}
+
+// Requests name the usable size [P-CRYPT-1]. A size of 0 has a special meaning, and stays 0.
+model::Bytes with_header(model::Bytes size, std::span<const std::string> tags) {
+  return {size.value == 0 ? 0 : size.value + model::header_size(tags).value};
 }
 
 Intent intent_of(Intent::Kind kind, const model::VolumeGroup& group, const std::string& name,
@@ -80,8 +86,8 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
   const std::vector<std::string> arguments = model::lvcreate_arguments(device_class, option_class);
   const model::Layout layout =
       device_class.is_thin() ? model::Layout{} : model::layout_of(arguments);
-  const model::Extents extents =
-      model::round_up_to_extents(request.size, group.extent_size, layout.stripes);
+  const model::Extents extents = model::round_up_to_extents(
+      with_header(request.size, request.mutable_tags), group.extent_size, layout.stripes);
   const model::Bytes size = model::to_bytes(extents, group.extent_size);
   const VolumeSpec spec{.device_class = device_class,
                         .ownership = {.device_class = device_class.name,
@@ -128,8 +134,14 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
   RETURN_IF_ERROR(model::check_access_type(request.access_type));
   RETURN_IF_ERROR(model::check_pool_usable(group, device_class));
 
-  const model::Bytes requested = model::to_bytes(
-      model::round_up_to_extents(request.size, group.extent_size, 1), group.extent_size);
+  // A copy is encrypted if its source is. The source of an existing copy may be gone.
+  const model::LogicalVolume* const existing = group.find(request.name);
+  const model::LogicalVolume* const source = group.find(request.source);
+  const model::LogicalVolume* const like = existing != nullptr ? existing : source;
+  const model::Bytes lv_size =
+      like != nullptr ? with_header(request.size, like->tags) : request.size;
+  const model::Bytes requested =
+      model::to_bytes(model::round_up_to_extents(lv_size, group.extent_size, 1), group.extent_size);
   VolumeSpec spec{.device_class = device_class,
                   .ownership = {.device_class = device_class.name,
                                 .size = requested,
@@ -137,12 +149,13 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
                                 .access_type = request.access_type},
                   .caller_tags = std::move(tags),
                   .mutable_tags = request.mutable_tags};
-  if (const model::LogicalVolume* const existing = group.find(request.name)) {
+  if (like != nullptr)
+    for (std::string& tag : model::format_tags(model::format_of(like->tags)))
+      spec.mutable_tags.push_back(std::move(tag));
+  if (existing != nullptr) {
     RETURN_IF_ERROR(check_identical(*existing, spec));
     return Plan{};
   }
-
-  const model::LogicalVolume* const source = group.find(request.source);
   if (source == nullptr || !source->is_visible())
     return fail(Code::kNotFound, "source logical volume {} is not found", request.source)
         .because(reason::kSourceNotFound)
@@ -162,14 +175,14 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
   RETURN_IF_ERROR(model::check_restored("source_volume", *source));
   for (std::string& tag : model::content_tags(model::content_of(*source)))
     spec.mutable_tags.push_back(std::move(tag));
-  if (request.size.value != 0 && request.size < source->size)
+  if (request.size.value != 0 && lv_size < source->size)
     return fail(Code::kOutOfRange,
                 "size_bytes {} is less than the size of source_volume {}, {} bytes",
-                request.size.value, request.source, source->size.value)
+                request.size.value, request.source, model::usable_size(*source).value)
         .because(reason::kSmallerThanSource)
         .with(key::kField, "size_bytes")
         .with(key::kRequested, request.size.value)
-        .with(key::kExisting, source->size.value);
+        .with(key::kExisting, model::usable_size(*source).value);
   const model::Bytes size = std::max(requested, source->size);
   spec.ownership.size = size;
   RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
@@ -200,12 +213,13 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
     return fail(Code::kNotFound, "logical volume {} is not found in device class {}", request.name,
                 device_class.name)
         .because(reason::kVolumeNotFound);
-  if (request.size <= lv->size) return Plan{};
+  const model::Bytes size = with_header(request.size, lv->tags);
+  if (size <= lv->size) return Plan{};
 
   // Use the volume's own layout, because the class may now have a different one for new volumes.
   const model::Layout layout = device_class.is_thin() ? model::Layout{} : model::layout_of(*lv);
   const model::Extents extents =
-      model::round_up_to_extents(request.size, group.extent_size, layout.stripes);
+      model::round_up_to_extents(size, group.extent_size, layout.stripes);
   const model::Bytes increase =
       model::minus_floor_zero(model::to_bytes(extents, group.extent_size), lv->size);
   RETURN_IF_ERROR(check_expansion(group, device_class, layout, increase));
@@ -217,6 +231,21 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
   if (!device_class.is_thin())
     plan.min_size_dry_run = min_size_resize_dry_run(group.name, request.name);
   return checked(std::move(plan));
+}
+
+Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolTarget& pool) {
+  const model::PoolExtension extension = model::next_extension(group, pool);
+  if (extension.metadata.value == 0 && extension.data.value == 0) return {};
+  lvm::LvmCommand command{"lvextend"};
+  if (extension.data.value != 0)
+    command.option("-l", fmt::format("+{}", extension.data.value));
+  else
+    command.option(
+        "--poolmetadatasize",
+        fmt::format("+{}b", model::to_bytes(extension.metadata, group.extent_size).value));
+  command.flag("-y").operand(fmt::format("{}/{}", group.name, pool.name));
+  return {.commands = {std::move(command)},
+          .intent = intent_of(Intent::Kind::kResize, group, pool.name, group.find(pool.name), {})};
 }
 
 Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCatalog& catalog,

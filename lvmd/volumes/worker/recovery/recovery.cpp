@@ -70,7 +70,7 @@ const model::LogicalVolume* find_unattached_part(const model::VolumeGroup& group
 Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVolume& lv,
                         const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
   Status removable = check_no_dependents(group, lv);
-  if (removable) removable = check_unused(group.id, lv);
+  if (removable) removable = check_unused(group, lv);
   if (!removable) {
     // The client received no response and repeats its request.
     if (intent.kind == Intent::Kind::kRemove && removable.error().code == Code::kFailedPrecondition)
@@ -128,7 +128,7 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
   if (const auto* const pool = group.find(lv.pool); intent.kind == Intent::Kind::kSnapshot &&
                                                     lv.is_active() && pool != nullptr &&
                                                     pool->has_pending_message) {
-    RETURN_IF_ERROR(check_unused(group.id, lv));
+    RETURN_IF_ERROR(check_unused(group, lv));
     const auto deleting = executor.report_step("dmsetup message", lv.name, kDeviceTimeout);
     RETURN_IF_ERROR(undo_snapshot_message(reader, group, lv));
     return Progress::kContinue;
@@ -347,6 +347,17 @@ void Recovery::run() {
     retry_delay_ = std::clamp(2 * retry_delay_, kFirstRetry, kLongestRetry);
     due_ = now + retry_delay_;
   }
+  warnings.insert(other_warnings_.begin(), other_warnings_.end());
+  report(std::move(warnings));
+}
+
+void Recovery::set_warning(const std::string& subject, const std::string& message) {
+  Failures warnings = reported_;
+  for (Failures* const each : {&warnings, &other_warnings_})
+    if (message.empty())
+      each->erase(subject);
+    else
+      (*each)[subject] = message;
   report(std::move(warnings));
 }
 

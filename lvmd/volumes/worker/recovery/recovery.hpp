@@ -44,6 +44,9 @@ class Recovery {
   // Adds a health warning that lasts until the volume is active or removed.
   void activation_failed(const std::string& volume, const Error& error);
 
+  // Sets the health warning about `subject`, or removes it if `message` is empty.
+  void set_warning(const std::string& subject, const std::string& message);
+
   // Returns the time until run() is due, or nullopt if there is nothing to do before wake().
   [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
   // Makes unfinished recovery due immediately. Call it when the VG may have become usable.
@@ -68,6 +71,7 @@ class Recovery {
   bool examined_ = false;
   Failures failures_;
   Failures not_activated_;
+  Failures other_warnings_;
   Failures reported_;
   std::optional<std::chrono::steady_clock::time_point> due_ = std::chrono::steady_clock::now();
   std::chrono::seconds retry_delay_{0};

@@ -35,6 +35,28 @@ groups:
         labels: {severity: critical}
         annotations: *metadata
 
+      - alert: LvmdThinPoolCannotGrow
+        expr: lvmd_reconciler_blocked_pools > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A thin pool has reached its threshold and cannot grow.
+          description: >-
+            A pool of volume group {{ $labels.volume_group }} on {{ $labels.node }} is at its
+            maximum or has no space to grow into. Raise autoextend.max-size, or add a disk.
+          runbook_url: docs/operations/runbook.md#lvmdthinpoolcannotgrow
+
+      - alert: LvmdIoLimitsNotEnforced
+        expr: lvmd_reconciler_unenforced_volumes > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The IO limits of volumes are not in force.
+          description: >-
+            Volume group {{ $labels.volume_group }} on {{ $labels.node }} has {{ $value }} such
+            volume(s). Check that the node uses cgroup v2, and io-limit-cgroups in lvmd.yaml.
+          runbook_url: docs/operations/runbook.md#lvmdiolimitsnotenforced
+
       - alert: LvmdVolumeGroupUnavailable
         expr: lvmd_reconciler_volume_group_healthy == 0
         for: 2m

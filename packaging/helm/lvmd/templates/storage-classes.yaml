@@ -8,6 +8,19 @@
 {{- with $class.fsType }}
 {{- $_ := set $parameters "csi.storage.k8s.io/fstype" . }}
 {{- end }}
+{{- with $class.encryption }}
+{{- $_ := set $parameters (print $.Values.driverName "/encrypted") "true" }}
+{{- $_ := set $parameters "csi.storage.k8s.io/node-stage-secret-name" .secretName }}
+{{- $_ := set $parameters "csi.storage.k8s.io/node-stage-secret-namespace"
+      (.secretNamespace | default "${pvc.namespace}") }}
+{{- end }}
+{{- with $class.mkfsOptionClass }}
+{{- $_ := set $parameters (print $.Values.driverName "/mkfs-option-class") . }}
+{{- end }}
+{{- range $key, $limit := $class.ioLimits }}
+{{- $_ := set $parameters (print $.Values.driverName "/" (kebabcase $key))
+      (include "lvmd.ioLimit" $limit) }}
+{{- end }}
 ---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass

@@ -77,3 +77,15 @@ TEST_CASE("only a 404 that names the object means that it is gone [C-WAIT-6]", "
   CHECK_FALSE(is_missing_object(R"({"reason": "NotFound", "details": {}})"));
   CHECK_FALSE(is_missing_object("404 page not found"));
 }
+
+TEST_CASE("the attributes of a volume are fields of its spec [C-ATTR-1, C-ATTR-3]", "[csi][kube]") {
+  const NewObject object{
+      .key = {.name = "pvc-1"},
+      .spec = {.encryption = "luks2", .mkfs_option_class = "big", .io_limits = "wiops=100"}};
+  const json spec = json::parse(new_object_body(object)).at("spec");
+  CHECK(spec.value("encryption", "") == "luks2");
+  CHECK(spec.value("mkfsOptionClass", "") == "big");
+  CHECK(spec.value("ioLimits", "") == "wiops=100");
+  CHECK(json::parse(limits_patch(sample_volume(), "unlimited")) == json::parse(R"({
+    "metadata": {"resourceVersion": "7"}, "spec": {"ioLimits": "unlimited"}})"));
+}

@@ -141,6 +141,16 @@ class FakeObjects final : public ObjectStore {
     return write(*current);
   }
 
+  Result<api::LogicalVolume> set_io_limits(const api::LogicalVolume& object,
+                                           const std::string& limits) override {
+    const std::lock_guard lock{mutex_};
+    if (auto failed = begin("set_io_limits", object.key.name)) return std::unexpected(*failed);
+    auto current = expect(object, DeleteMode::kIfUnchanged);
+    if (!current) return current;
+    if (std::exchange(current->spec.io_limits, limits) != limits) ++current->generation;
+    return write(*current);
+  }
+
   Result<ObjectOrDeleted> remove(const api::LogicalVolume& object, DeleteMode removal) override {
     const std::lock_guard lock{mutex_};
     if (auto failed = begin("remove", object.key.name)) return std::unexpected(*failed);

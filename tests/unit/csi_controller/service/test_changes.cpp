@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "csi_controller/service/changes.hpp"
+#include "csi_controller/service/requests.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi_controller/service/fake_objects.hpp"
 #include "tests/unit/csi_controller/service/sample_objects.hpp"
@@ -209,4 +210,104 @@ TEST_CASE("a volume in use is FAILED_PRECONDITION [C-DELETE-2]", "[csi][controll
   // The failure is of the first call: the second one waits.
   CHECK(code_of(remove(store, *store.find("pvc-1"), no_time())) == "DEADLINE_EXCEEDED");
   store.drop("pvc-1");
+}
+
+namespace {
+
+// The volume pvc-1 with two limits, on a node that sets limits at once.
+struct LimitedVolume {
+  FakeObjects store;
+
+  LimitedVolume() {
+    store.known_nodes.put("n1", {.name = "n1", .capacities = {{"00feature-io-limits", 1}}});
+    store.reconciler = [](LogicalVolume& object) {
+      object.status.observed_generation = object.generation;
+      return true;
+    };
+    LogicalVolume object = sample_volume();
+    object.spec.io_limits = "riops=100,wiops=200";
+    object.status.conditions.push_back({.type = "Resized", .status = "True"});
+    store.add(object);
+  }
+
+  Status modify(const std::string& name, const std::string& value,
+                const CallLimit& limit = long_limit(), const std::string& id = "uid-of-pvc-1") {
+    csi_v1::ControllerModifyVolumeRequest request;
+    request.set_volume_id(id);
+    (*request.mutable_mutable_parameters())[name] = value;
+    return handle(request, store, limit);
+  }
+
+  std::string limits() { return store.find("pvc-1").value().spec.io_limits; }
+};
+
+}  // namespace
+
+TEST_CASE("a modification changes only the limits that it names [C-ATTR-3]", "[csi][controller]") {
+  LimitedVolume volume;
+  CHECK(volume.modify("topolvm.io/write-iops", "200"));
+  CHECK(volume.store.requests == Requests{"read pvc-1"});
+  volume.store.failures.insert({"set_io_limits", make_error(Code::kAborted, "it has changed")});
+  CHECK(volume.modify("topolvm.io/write-iops", "50"));
+  CHECK(volume.limits() == "riops=100,wiops=50");
+  CHECK(volume.modify("topolvm.io/read-iops", "unlimited"));
+  CHECK(volume.limits() == "wiops=50");
+  // With an empty field, the reconciler would leave the last limit in force.
+  CHECK(volume.modify("topolvm.io/write-iops", "unlimited"));
+  CHECK(volume.limits() == "unlimited");
+}
+
+TEST_CASE("a modification that is refused changes nothing [C-ATTR-2, C-ATTR-3]",
+          "[csi][controller]") {
+  LimitedVolume volume;
+  for (const char* const name : {"topolvm.io/iops", "topolvm.io/encrypted", "write-iops",
+                                 "topolvm.io/device-class", "example.com/write-iops"}) {
+    const Status refused = volume.modify(name, "50");
+    REQUIRE(code_of(refused) == "INVALID_ARGUMENT");
+    CHECK(refused.error().message.contains(name));
+  }
+  const std::string writes = "topolvm.io/write-iops";
+  CHECK(code_of(volume.modify(writes, "many")) == "INVALID_ARGUMENT");
+  CHECK(code_of(volume.modify(writes, "50", long_limit(), "")) == "INVALID_ARGUMENT");
+  CHECK(code_of(volume.modify(writes, "50", long_limit(), "other")) == "NOT_FOUND");
+  volume.store.add(sample_snapshot());
+  CHECK(code_of(volume.modify(writes, "50", long_limit(), "uid-of-snapshot-1")) == "NOT_FOUND");
+  volume.store.set_nodes({{.name = "n1", .capacities = {{"00default", kGi}}}});
+  CHECK(code_of(volume.modify(writes, "50")) == "FAILED_PRECONDITION");
+  CHECK(volume.limits() == "riops=100,wiops=200");
+}
+
+TEST_CASE("a modification succeeds only after the node has set the limits [C-ATTR-3]",
+          "[csi][controller]") {
+  LimitedVolume volume;
+  const std::string writes = "topolvm.io/write-iops";
+  volume.store.reconciler = FakeObjects::wait;
+  for (int call = 0; call < 2; ++call)
+    CHECK(code_of(volume.modify(writes, "50", no_time())) == "DEADLINE_EXCEEDED");
+  volume.store.change("pvc-1", [](LogicalVolume& object) {
+    object.status.code = static_cast<std::uint32_t>(Code::kInternal);
+    object.status.message = "lvchange failed";
+    object.status.observed_generation = object.generation;
+  });
+  const Status failed = volume.modify(writes, "50");
+  REQUIRE(code_of(failed) == "UNAVAILABLE");
+  CHECK(failed.error().message.contains("lvchange failed"));
+  volume.store.change("pvc-1", [](LogicalVolume& object) { object.status.code = 0; });
+  CHECK(volume.modify(writes, "50"));
+}
+
+TEST_CASE("the node expands a raw block volume only if it is encrypted [C-ATTR-1]",
+          "[csi][controller]") {
+  const bool encrypted = GENERATE(false, true);
+  LogicalVolume object = sample_volume();
+  if (encrypted) object.spec.encryption = "luks2";
+  FakeObjects store;
+  store.add(object);
+  csi_v1::ControllerExpandVolumeRequest request;
+  request.set_volume_id("uid-of-pvc-1");
+  request.mutable_capacity_range()->set_required_bytes(2 * kGi);
+  *request.mutable_volume_capability() = block_capability();
+  csi_v1::ControllerExpandVolumeResponse response;
+  REQUIRE(handle(request, response, store, long_limit()));
+  CHECK(response.node_expansion_required() == encrypted);
 }

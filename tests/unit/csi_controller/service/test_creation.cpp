@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "csi_controller/service/creation.hpp"
+#include "csi_controller/service/requests.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi_controller/service/fake_objects.hpp"
 #include "tests/unit/csi_controller/service/sample_objects.hpp"
@@ -273,4 +274,74 @@ TEST_CASE("a repeated call finds its volume while the source is deleted [C-CREAT
   CHECK(code_of(create_volume(store, request, long_limit())) == "OK");
   request.key.name = "late";
   CHECK(code_of(create_volume(store, request, long_limit())) == "NOT_FOUND");
+}
+
+TEST_CASE("no object is created for a node that does not advertise a feature [C-ATTR-2]",
+          "[csi][controller]") {
+  const std::string name = GENERATE(as<std::string>{}, "encryption", "io-limits", "mkfs-options");
+  VolumeRequest request = request_for();
+  request.parameters.encrypted = name == "encryption";
+  if (name == "io-limits") request.parameters.io_limits.writes = 100;
+  if (name == "mkfs-options") request.parameters.mkfs_option_class = "big";
+  VolumeRequest clone = request;
+  clone.source = sample_snapshot();
+  FakeObjects store;
+  const auto refused = create_volume(store, request, long_limit());
+  // This code makes the scheduler choose another node, which a clone cannot use.
+  REQUIRE(code_of(refused) == "RESOURCE_EXHAUSTED");
+  CHECK(refused.error().message.contains("n1 does not advertise the feature " + name));
+  CHECK(code_of(create_volume(store, clone, long_limit())) == "FAILED_PRECONDITION");
+  CHECK(store.requests == Requests{"read pvc-1", "read pvc-1"});
+  store.known_nodes.put(
+      "n2", {.name = "n2", .capacities = {{"00default", 2 * kGi}, {"00feature-" + name, 1}}});
+  CHECK(create_volume(store, request, long_limit()).value().spec.node_name == "n2");
+}
+
+TEST_CASE("an encrypted volume fits if the reported capacity permits it [C-ATTR-1, C-ATTR-2]",
+          "[csi][controller]") {
+  FakeObjects store;
+  store.known_nodes.put(
+      "n2", {.name = "n2", .capacities = {{"00default", kGi}, {"00feature-encryption", 1}}});
+  csi_v1::GetCapacityRequest query;
+  (*query.mutable_parameters())["topolvm.io/encrypted"] = "true";
+  csi_v1::GetCapacityResponse capacity;
+  REQUIRE(handle(query, capacity, store, Driver{}));
+  CHECK(capacity.available_capacity() == kGi - (16 << 20));
+  VolumeRequest request = request_for();
+  request.parameters.encrypted = true;
+  CHECK(code_of(create_volume(store, request, long_limit())) == "RESOURCE_EXHAUSTED");
+  request.range.required = capacity.available_capacity();
+  CHECK(create_volume(store, request, long_limit()).value().spec.size == "1008Mi");
+}
+
+TEST_CASE("mutable_parameters override the limits of the StorageClass [C-ATTR-1, C-ATTR-3]",
+          "[csi][controller]") {
+  FakeObjects store;
+  store.known_nodes.put("n1", {.name = "n1",
+                               .capacities = {{"00default", 2 * kGi},
+                                              {"00feature-encryption", 1},
+                                              {"00feature-io-limits", 1},
+                                              {"00feature-mkfs-options", 1}}});
+  csi_v1::CreateVolumeRequest request;
+  request.set_name("pvc-1");
+  *request.add_volume_capabilities() = block_capability();
+  ParameterMap& storage_class = *request.mutable_parameters();
+  storage_class["topolvm.io/encrypted"] = "true";
+  storage_class["topolvm.io/mkfs-option-class"] = "big";
+  storage_class["topolvm.io/read-iops"] = "100";
+  storage_class["topolvm.io/write-iops"] = "200";
+  ParameterMap& attributes = *request.mutable_mutable_parameters();
+  attributes["topolvm.io/write-iops"] = "50";
+  attributes["topolvm.io/encrypted"] = "false";
+  csi_v1::CreateVolumeResponse response;
+  const Status refused = handle(request, response, store, Driver{}, long_limit());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == Code::kInvalidArgument);
+  CHECK(store.requests.empty());
+  attributes.erase(std::string{"topolvm.io/encrypted"});
+  REQUIRE(handle(request, response, store, Driver{}, long_limit()));
+  const api::VolumeSpec spec = store.find("pvc-1").value().spec;
+  CHECK(spec.encryption == "luks2");
+  CHECK(spec.mkfs_option_class == "big");
+  CHECK(spec.io_limits == "riops=100,wiops=50");
 }

@@ -157,3 +157,37 @@ TEST_CASE("a snapshot with the same name must have the same source [C-SAME-2]",
   CHECK(difference(check_matches_request(sample_snapshot("snapshot-1", "pvc-2"), request))
             .contains("source is pvc-2, not pvc-1"));
 }
+
+TEST_CASE("a copy is encrypted if, and only if, its source is [C-ATTR-1]", "[csi][controller]") {
+  VolumeRequest request = sample_request("copy");
+  request.source = GENERATE(sample_volume(), sample_snapshot(), stored_snapshot());
+  const bool encrypted = GENERATE(false, true);
+  if (encrypted) request.source->spec.encryption = "luks2";
+  request.parameters.encrypted = encrypted;
+  CHECK(check_source(request));
+  const std::string& inherited = request.source->spec.encryption;
+  CHECK(desired_volume(request, "n1", Quantity{kGi}).spec.encryption == inherited);
+  const SnapshotRequest snapshot{.key = {.name = "snapshot-2"}, .source = *request.source};
+  CHECK(desired_snapshot(snapshot).spec.encryption == inherited);
+  request.parameters.encrypted = !encrypted;
+  const Status refused = check_source(request);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == Code::kInvalidArgument);
+  CHECK(refused.error().message.starts_with(encrypted ? "the source is encrypted"
+                                                      : "the source is not encrypted"));
+}
+
+TEST_CASE("a repeated request has the same format, but the limits may differ [C-ATTR-1, C-SAME-1]",
+          "[csi][controller]") {
+  LogicalVolume existing = sample_volume();
+  existing.spec.io_limits = "wiops=100";
+  VolumeRequest request = sample_request();
+  CHECK(difference(check_matches_request(existing, request)).empty());
+  request.parameters.encrypted = true;
+  CHECK(difference(check_matches_request(existing, request)).contains("it is not encrypted"));
+  existing.spec.encryption = "luks2";
+  CHECK(difference(check_matches_request(existing, request)).empty());
+  CHECK(difference(check_matches_request(existing, sample_request())).contains("it is encrypted"));
+  request.parameters.mkfs_option_class = "big";
+  CHECK(difference(check_matches_request(existing, request)).contains("mkfs option class"));
+}

@@ -71,3 +71,45 @@ TEST_CASE("the parameter snapshotMode decides whether a snapshot is online [C-PA
   parameters["topolvm.io/snapshotStorageNamespace"] = "lvmd-snapshots";
   CHECK(wants_online_snapshot(parameters) == true);
 }
+
+TEST_CASE("a StorageClass turns on encryption, mkfs options and IO limits [C-ATTR-1, C-ATTR-2]",
+          "[csi][controller]") {
+  ParameterMap parameters;
+  CHECK(parse_volume_parameters(parameters).value().features().empty());
+  parameters["topolvm.io/encrypted"] = "false";
+  parameters["topolvm.io/read-iops"] = "unlimited";
+  CHECK(parse_volume_parameters(parameters).value().features().empty());
+  parameters["topolvm.io/encrypted"] = "true";
+  parameters["topolvm.io/mkfs-option-class"] = "big";
+  parameters["topolvm.io/read-bytes-per-second"] = "1Mi";
+  parameters["topolvm.cybozu.com/write-bytes-per-second"] = "2M";
+  parameters["topolvm.io/read-iops"] = "300";
+  parameters["topolvm.io/write-iops"] = "4k";
+  const VolumeParameters parsed = parse_volume_parameters(parameters).value();
+  CHECK(parsed.encrypted);
+  CHECK(parsed.mkfs_option_class == "big");
+  CHECK(lvmd::to_string(parsed.io_limits) == "rbps=1048576,wbps=2000000,riops=300,wiops=4000");
+  CHECK(parsed.features().size() == 3);
+}
+
+TEST_CASE("an invalid value never turns a feature off silently [C-ATTR-1]", "[csi][controller]") {
+  const auto [name, value] = GENERATE(table<std::string, std::string>({
+      {"encrypted", ""},
+      {"encrypted", "True"},
+      {"encrypted", "luks2"},
+      {"read-bytes-per-second", "100"},
+      {"read-bytes-per-second", "-1Mi"},
+      {"write-bytes-per-second", "10MB/s"},
+      {"write-bytes-per-second", "1Ei"},
+      {"read-iops", ""},
+      {"read-iops", "0"},
+      {"write-iops", "1"},
+      {"write-iops", "2G"},
+  }));
+  ParameterMap parameters;
+  parameters["topolvm.io/" + name] = value;
+  const auto refused = parse_volume_parameters(parameters);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == Code::kInvalidArgument);
+  CHECK_THAT(refused.error().message, Catch::Contains(name + " is \"" + value + "\""));
+}

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "lib/api/quantity.hpp"
+#include "lib/base/io_limits.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
@@ -122,4 +123,52 @@ TEST_CASE("sizes are written with the largest suffix that divides them [R-QTY-4]
   }));
   CHECK(format_quantity({bytes}) == text);
   CHECK(parse_quantity(text)->value == bytes);
+}
+
+TEST_CASE("IO limits are written with the keys of io.max, and read back [P-IO-1]", "[base]") {
+  const auto [limits, text] = GENERATE(table<IoLimits, std::string>({
+      {IoLimits{}, "unlimited"},
+      {IoLimits{.read_bytes = 4096}, "rbps=4096"},
+      {IoLimits{.write_bytes = 1048576, .writes = 100}, "wbps=1048576,wiops=100"},
+      {IoLimits{.read_bytes = 1ULL << 50U, .write_bytes = 8192, .reads = 2, .writes = 1000000000},
+       "rbps=1125899906842624,wbps=8192,riops=2,wiops=1000000000"},
+  }));
+  CHECK(lvmd::to_string(limits) == text);
+  CHECK(parse_io_limits("limits", text).value() == limits);
+  CHECK(parse_io_limits("limits", lvmd::to_string(limits, '/'), '/').value() == limits);
+}
+
+TEST_CASE("an empty text and the kernel's value max limit nothing [P-IO-1]", "[base]") {
+  CHECK(parse_io_limits("limits", "").value().is_unlimited());
+  CHECK(parse_io_limits("io.max", "rbps=max wbps=8192 riops=max wiops=max", ' ').value() ==
+        IoLimits{.write_bytes = 8192});
+}
+
+TEST_CASE("invalid IO limits are refused, naming the field [P-IO-1]", "[base]") {
+  for (const char* const text : {"wbps",
+                                 "wbps=",
+                                 "=4096",
+                                 "bps=4096",
+                                 "WBPS=4096",
+                                 "wbps=4095",
+                                 "wbps=1Mi",
+                                 "wbps=-4096",
+                                 "wbps=1125899906842625",
+                                 "wbps=18446744073709551616",
+                                 "riops=0",
+                                 "riops=1",
+                                 "riops=2.5",
+                                 "riops=1000000001",
+                                 "riops=2,riops=2",
+                                 "riops=max,riops=2",
+                                 "riops=2,",
+                                 "riops=2 wiops=2",
+                                 "riops=2\n8:0 wiops=2",
+                                 "unlimited,riops=2"}) {
+    CAPTURE(text);
+    const auto refused = parse_io_limits("io_limits", text);
+    REQUIRE_FALSE(refused);
+    CHECK(refused.error().code == Code::kInvalidArgument);
+    CHECK(refused.error().message.starts_with("io_limits has "));
+  }
 }

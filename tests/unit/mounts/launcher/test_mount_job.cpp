@@ -1,6 +1,7 @@
 #include <string>
 #include <vector>
 
+#include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/launcher/mount_job.hpp"
 #include "tests/catch_runner/catch.hpp"
@@ -256,4 +257,28 @@ TEST_CASE("a usage can be of a target of kubelet where a volume is visible [P-CS
   }
   SECTION("another group") { usage.mutable_device()->set_volume_group("root_vg"); }
   CHECK(is_refused(job, kCsiLimits));
+}
+
+TEST_CASE("a job gets the mkfs options of lvmd.yaml, whatever it brought [P-MKFS-1]",
+          "[supervisor]") {
+  std::vector<lvmd::model::MkfsOptionClass> classes(1);
+  classes[0].name = "big";
+  classes[0].options["ext4"] = {"-m0"};
+  JobLimits limits = kCsiLimits;
+  limits.mkfs_option_classes = classes;
+  const std::string name = GENERATE(as<std::string>{}, "big", "unknown", "");
+  internal::MountJob job = GENERATE(good_mount(), good_stage());
+  const auto mkfs_of = [](internal::MountJob& any) {
+    return (any.has_mount() ? any.mutable_mount()->mutable_device()
+                            : any.mutable_stage()->mutable_device())
+        ->mutable_mkfs();
+  };
+  mkfs_of(job)->set_name(name);
+  auto& forged = *mkfs_of(job)->add_file_systems();
+  forged.set_name("ext4");
+  forged.add_options("-d/etc");
+  internal::MountJob checked = checked_mount_job(job, limits).value();
+  const auto resolved = ipc::from_proto(*mkfs_of(checked));
+  CHECK(resolved.name == name);
+  CHECK((name == "big" ? resolved == classes[0] : resolved.options.empty()));
 }

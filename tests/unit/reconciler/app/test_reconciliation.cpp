@@ -306,3 +306,47 @@ TEST_CASE("a dry run reads and changes nothing [R-CLI-10]", "[reconciler][run]")
   }
   CHECK(world.store.calls.empty());
 }
+
+TEST_CASE("a volume is created with the attributes of its spec [R-ATTR-1, R-ATTR-2]",
+          "[reconciler][run]") {
+  ObjectWorld world;
+  world.store.object.spec.encryption = "luks2";
+  world.store.object.spec.mkfs_option_class = "big";
+  world.store.object.spec.io_limits = "wiops=100";
+  CHECK(world.reconcile() == ReconcileResult::kSettled);
+  CHECK(world.service.calls == Calls{"find ssd", "create uid-1 fast", "limit wiops=100"});
+  CHECK(world.service.formats.at("uid-1").encrypted);
+  CHECK(world.service.formats.at("uid-1").mkfs_option_class == "big");
+}
+
+TEST_CASE("an invalid attribute is refused, and never leads to a volume [R-ATTR-1, R-ATTR-2]",
+          "[reconciler][run]") {
+  ObjectWorld world;
+  const std::string field = GENERATE(as<std::string>{}, "spec.encryption", "spec.ioLimits");
+  auto& spec = world.store.object.spec;
+  (field == "spec.encryption" ? spec.encryption : spec.io_limits) = "true";
+  world.reconcile();
+  CHECK(world.store.object.status.code == 3);
+  CHECK(world.store.object.status.message.contains(field));
+  CHECK(world.service.volumes.empty());
+}
+
+TEST_CASE("changed IO limits reach lvmd, and its refusal reaches the status [R-ATTR-2]",
+          "[reconciler][run]") {
+  ObjectWorld world;
+  world.finish();
+  CHECK_FALSE(world.service.formats.at("uid-1").encrypted);
+  const std::string limits = GENERATE(as<std::string>{}, "wiops=100", "unlimited");
+  world.store.object.spec.io_limits = limits;
+  ++world.store.object.generation;
+  world.service.error = make_error(Code::kFailedPrecondition, "lvmd is too old");
+  world.reconcile();
+  CHECK(world.store.object.status.code == 9);
+  CHECK(world.store.object.status.message.contains("lvmd is too old"));
+  world.service.error.reset();
+  CHECK(world.reconcile() == ReconcileResult::kSettled);
+  CHECK(world.service.calls == Calls{"limit " + limits});
+  CHECK(world.store.object.status.code == 0);
+  CHECK(world.store.object.status.observed_generation == world.store.object.generation);
+  CHECK(world.condition("Resized").status == "True");
+}

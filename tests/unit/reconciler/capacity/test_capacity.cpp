@@ -133,3 +133,17 @@ TEST_CASE("a capacity that cannot be published does not delay a stop [R-CLI-22]"
   reporter.stop();
   CHECK(store.published.empty());
 }
+
+TEST_CASE("the Node has an annotation for each feature, until lvmd loses it [R-ATTR-3]",
+          "[reconciler][kube]") {
+  const StringMap advertised = capacity_annotations({.features = {"encryption"}});
+  CHECK(advertised == StringMap{{"capacity.topolvm.io/00default", "0"},
+                                {"capacity.topolvm.io/00feature-encryption", "1"},
+                                {"capacity.topolvm.cybozu.com/00default", "0"},
+                                {"capacity.topolvm.cybozu.com/00feature-encryption", "1"}});
+  const json patch = json::parse(capacity_patch(advertised, capacity_annotations({})));
+  CHECK(patch.at("metadata")
+            .at("annotations")
+            .at("capacity.topolvm.io/00feature-encryption")
+            .is_null());
+}

@@ -113,3 +113,26 @@ TEST_CASE("lvmd checks the size when the source has none [R-SRC-4]", "[reconcile
   CHECK(plan_volume(clone_of("origin"), {.looked_up = true, .source = source}) ==
         VolumeStep{AddFinalizer{}});
 }
+
+TEST_CASE("a copy between a plain and an encrypted volume is refused [R-ATTR-1]",
+          "[reconciler][plan]") {
+  LogicalVolume volume = clone_of("origin");
+  Source source = ready_source();
+  SECTION("only the copy is encrypted") { volume.spec.encryption = "luks2"; }
+  SECTION("only the source is encrypted") { source.encryption = "luks2"; }
+  CHECK(unmet(volume, source).code == Code::kInvalidArgument);
+  CHECK(unmet(volume, source).message.contains("spec.encryption"));
+  volume.spec.encryption = source.encryption;
+  CHECK(plan_volume(volume, {.looked_up = true, .source = source}) == VolumeStep{AddFinalizer{}});
+}
+
+TEST_CASE("a volume has its IO limits before its status reports it [R-ATTR-2]",
+          "[reconciler][plan]") {
+  LogicalVolume volume = clone_of(GENERATE(as<std::string>{}, "", "origin"));
+  volume.has_metadata = volume.has_finalizer = true;
+  volume.spec.io_limits = "wiops=100";
+  VolumeObserved observed{.looked_up = true, .size = kRequested};
+  CHECK(plan_volume(volume, observed) == VolumeStep{SetIoLimits{}});
+  observed.has_limits = true;
+  CHECK(std::holds_alternative<WriteStatus>(plan_volume(volume, observed)));
+}

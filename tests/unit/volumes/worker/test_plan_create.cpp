@@ -350,3 +350,39 @@ TEST_CASE("a pool that accepts no changes refuses all changes, removals included
                                              {.name = "thin1", .device_class = "thin"}));
   CHECK(plan_create(group, catalog, {.name = "new", .device_class = "ssd", .size = {kExtent}}));
 }
+
+TEST_CASE("an encrypted volume has its tags, and 16 MiB for its header [P-CRYPT-1, P-MKFS-2]",
+          "[worker]") {
+  auto request = request_for("ssd", 8 * kMiB);
+  request.mutable_tags = {"lvmd.v1:encryption=luks2", "lvmd.v1:mkfs=big"};
+  CHECK(lines(plan(request).value()) ==
+        Lines{"lvcreate -y -W n -Z n -n new -l 6 --addtag=lvmd.v1:class=ssd "
+              "--addtag=lvmd.v1:size=25165824 --addtag=lvmd.v1:encryption=luks2 "
+              "--addtag=lvmd.v1:mkfs=big vg0"});
+  request.size = {196 * kExtent};
+  CHECK(plan(request));
+  request.size = {197 * kExtent};
+  const auto refused = plan(request);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == Code::kResourceExhausted);
+}
+
+TEST_CASE("a repeated request must ask for the same format [P-CRYPT-1, P-MKFS-2]", "[worker]") {
+  const auto [tag, extents, field] = GENERATE(table<std::string, std::uint64_t, std::string>(
+      {{"lvmd.v1:encryption=luks2", 2, "encrypted"},
+       {"lvmd.v1:mkfs=big", 6, "mkfs_option_class"}}));
+  auto plain = request_for("ssd", 6 * kExtent);
+  plain.tags = {"owner=me"};
+  auto tagged = plain;
+  tagged.size = {extents * kExtent};
+  tagged.mutable_tags = {tag};
+  auto existing = made("ssd", 6);
+  existing.tags.push_back(tag);
+  CHECK(plan(tagged, with(sample_group(), existing)).value().commands.empty());
+  for (const auto& refused : {plan(plain, with(sample_group(), existing)),
+                              plan(tagged, with(sample_group(), made("ssd", 6)))}) {
+    REQUIRE_FALSE(refused);
+    CHECK(refused.error().code == Code::kAlreadyExists);
+    CHECK(refused.error().message.contains("differs in " + field));
+  }
+}

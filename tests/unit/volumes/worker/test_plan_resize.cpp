@@ -78,3 +78,35 @@ TEST_CASE("a thin volume does not grow above the high-water mark of its pool [P-
   CHECK(refused.error().code == Code::kResourceExhausted);
   CHECK_THAT(refused.error().message, Catch::Contains("has a metadata usage of"));
 }
+
+TEST_CASE("an encrypted volume grows to the requested size plus its header [P-CRYPT-1]",
+          "[worker]") {
+  auto encrypted = volume("secret", model::LvRole::kPlain, 6);
+  encrypted.tags = {"lvmd.v1:encryption=luks2"};
+  const auto group = with(sample_group(), encrypted);
+  const auto commands = [&group](std::uint64_t size) {
+    return lines(plan_resize(group, classes_of_vg0(),
+                             {.name = "secret", .device_class = "ssd", .size = {size}})
+                     .value());
+  };
+  CHECK(commands(0).empty());
+  CHECK(commands(2 * kExtent).empty());
+  CHECK(commands(2 * kExtent + 1) == std::vector<std::string>{"lvresize -y -l 7 vg0/secret"});
+}
+
+TEST_CASE("one command extends the data or the metadata of a pool [P-GROW-1]", "[worker]") {
+  auto group = with(with(sample_group(), volume("pool0_tdata", model::LvRole::kInternal, 50)),
+                    volume("pool0_tmeta", model::LvRole::kInternal, 1));
+  model::ThinPoolTarget pool{.name = "pool0", .autoextend = model::Autoextend{}};
+  const auto commands = [&](double data, double metadata) {
+    group.logical_volumes[2].usage =
+        model::PoolUsage{.data_percent = data, .metadata_percent = metadata};
+    return lines(lvmd::volumes::worker::plan_pool_extension(group, pool));
+  };
+  CHECK(commands(69, 69).empty());
+  CHECK(commands(70, 10) == std::vector<std::string>{"lvextend -l +10 -y vg0/pool0"});
+  CHECK(commands(70, 70) ==
+        std::vector<std::string>{"lvextend --poolmetadatasize +4194304b -y vg0/pool0"});
+  pool.autoextend->max_size = {50 * kExtent};
+  CHECK(commands(99, 10).empty());
+}

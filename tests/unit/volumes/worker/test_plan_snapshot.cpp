@@ -114,3 +114,36 @@ TEST_CASE(
   REQUIRE_FALSE(refused);
   CHECK_THAT(refused.error().message, Catch::Contains("differs in access_type:"));
 }
+
+TEST_CASE("a copy inherits the format of its source, but not its IO limits [P-CRYPT-1, P-MKFS-2]",
+          "[worker]") {
+  auto group = sample_group();
+  group.logical_volumes[3].tags = {"lvmd.v1:encryption=luks2", "lvmd.v1:mkfs=big",
+                                   "lvmd.v1:io=wiops=100"};
+  auto request = sample_request();
+  // The source has 10 extents, of which its header takes 4.
+  request.size = {GENERATE(as<std::uint64_t>{}, 0U, 6 * kExtent)};
+  CHECK(lines(plan(request, group).value()) ==
+        Lines{std::string{"lvcreate -y -s -k n -a y -p r -n snap "} + kTags +
+              "--addtag=lvmd.v1:access=ro --addtag=lvmd.v1:encryption=luks2 "
+              "--addtag=lvmd.v1:mkfs=big vg0/thin1"});
+  request.size = {7 * kExtent};
+  CHECK(lines(plan(request, group).value()).back() == "lvresize -y -l 11 vg0/snap");
+  request.size = {6 * kExtent - 1};
+  const auto refused = plan(request, group);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == Code::kOutOfRange);
+  CHECK_THAT(refused.error().message, Catch::Contains("25165824 bytes"));
+}
+
+TEST_CASE("a repeated request finds an encrypted copy whose source is gone [P-CRYPT-1, P-IDEM-5]",
+          "[worker]") {
+  auto snap = volume("snap", model::LvRole::kThin, 10);
+  snap.writable = false;
+  snap.tags = {"lvmd.v1:class=thin", "lvmd.v1:size=41943040", "lvmd.v1:src=gone",
+               "lvmd.v1:access=ro", "lvmd.v1:encryption=luks2"};
+  auto request = sample_request();
+  request.source = "gone";
+  request.size = {6 * kExtent};
+  CHECK(plan(request, with(sample_group(), snap)).value().commands.empty());
+}

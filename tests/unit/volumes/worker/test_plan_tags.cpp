@@ -145,3 +145,23 @@ TEST_CASE("a marked volume is identical to its create request [P-IDEM-3, P-TAG-6
   REQUIRE(repeated);
   CHECK(repeated->commands.empty());
 }
+
+TEST_CASE("one commit replaces the IO limits, and equal limits need none [P-IO-1]", "[worker]") {
+  const auto commands = [](Tags present, Tags add) {
+    return lines(plan_tags(group_with(std::move(present)), classes_of_vg0(),
+                           {.name = "plain",
+                            .device_class = "ssd",
+                            .add = std::move(add),
+                            .replace = {std::string{model::kIoLimitsKey}}})
+                     .value());
+  };
+  const std::string before = "lvmd.v1:io=riops=5";
+  const std::string after = model::io_limits_tag({.write_bytes = 8192, .writes = 100});
+  CHECK(commands({before}, {after}) ==
+        Tags{"lvchange --addtag=lvmd.v1:io=wbps=8192/wiops=100 --deltag=lvmd.v1:io=riops=5 "
+             "vg0/plain"});
+  CHECK(commands({after}, {after}).empty());
+  CHECK(commands({before}, {}) == Tags{"lvchange --deltag=lvmd.v1:io=riops=5 vg0/plain"});
+  CHECK(model::io_limits_of(*group_with({after}).find("plain")) ==
+        lvmd::IoLimits{.write_bytes = 8192, .writes = 100});
+}

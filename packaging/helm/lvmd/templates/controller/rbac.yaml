@@ -78,6 +78,10 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [csinodes, storageclasses]
     verbs: [get, list, watch]
+  # The IO limits of a claim, for csi-provisioner and csi-resizer.
+  - apiGroups: [storage.k8s.io]
+    resources: [volumeattributesclasses]
+    verbs: [get, list, watch]
   # csi-provisioner protects the snapshot from which a volume is created.
   - apiGroups: [snapshot.storage.k8s.io]
     resources: [volumesnapshots]

@@ -131,6 +131,18 @@ spec:
               required: [name, nodeName, size]
               x-kubernetes-validations:
                 - rule: >-
+                    (has(self.encryption) ? self.encryption : '')
+                    == (has(oldSelf.encryption) ? oldSelf.encryption : '')
+                  reason: FieldValueForbidden
+                  fieldPath: .encryption
+                  message: "cannot be changed: create another LogicalVolume"
+                - rule: >-
+                    (has(self.mkfsOptionClass) ? self.mkfsOptionClass : '')
+                    == (has(oldSelf.mkfsOptionClass) ? oldSelf.mkfsOptionClass : '')
+                  reason: FieldValueForbidden
+                  fieldPath: .mkfsOptionClass
+                  message: "cannot be changed: create another LogicalVolume"
+                - rule: >-
                     self.?source.orValue('') == '' || self.?accessType.orValue('') != ''
                     || (oldSelf.hasValue() && oldSelf.value().?source.orValue('') != ''
                     && oldSelf.value().?accessType.orValue('') == '')
@@ -213,6 +225,23 @@ spec:
                     options of the device class. Empty means none.
                   type: string
                   maxLength: 253
+                encryption:
+                  description: >-
+                    luks2 encrypts the volume. The passphrase is not part of this object. A snapshot
+                    or clone must have the value of its source. Empty means no encryption.
+                  type: string
+                  enum: ["", luks2]
+                  maxLength: 16
+                mkfsOptionClass:
+                  description: The mkfs option class in the node's lvmd.yaml. Empty means none.
+                  type: string
+                  maxLength: 128
+                ioLimits:
+                  description: >-
+                    Bytes and operations a second, such as rbps=1048576,wbps=1048576,riops=100,wiops=100.
+                    An omitted key is unlimited. To remove all limits, set this field to unlimited.
+                  type: string
+                  maxLength: 128
                 source:
                   description: >-
                     The name of the source LogicalVolume of this snapshot or clone, on the same node

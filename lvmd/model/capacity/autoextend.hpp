@@ -1,0 +1,35 @@
+// Decides by how much lvmd extends a thin pool [P-GROW-1, P-GROW-2]. All functions are pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "lvmd/model/device_class.hpp"
+#include "lvmd/model/volume_group.hpp"
+
+namespace lvmd::model {
+
+// At most one of `metadata` and `data` is set. Both are increases.
+struct PoolExtension {
+  Extents metadata{};
+  Extents data{};
+  // Set if the pool has reached its threshold and cannot grow. Says why, and what to do.
+  std::string obstacle{};
+};
+
+// Returns the next extension of the pool, which is empty if the pool needs none, is inactive, or
+// has no autoextend settings.
+[[nodiscard]] PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target);
+
+// Returns the pools of the group that have autoextend settings. The pointers point into `catalog`.
+[[nodiscard]] std::vector<const ThinPoolTarget*> autoextended_pools(const ClassCatalog& catalog,
+                                                                    std::string_view volume_group);
+
+// Returns the number of pools of the group whose next extension has an obstacle.
+[[nodiscard]] std::uint32_t count_blocked_pools(const VolumeGroup& group,
+                                                const ClassCatalog& catalog);
+
+// The usage, in percent, at which the metadata of a pool grows.
+[[nodiscard]] double metadata_threshold(const Autoextend& settings);
+
+}  // namespace lvmd::model

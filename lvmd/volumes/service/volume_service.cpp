@@ -1,0 +1,79 @@
+#include "lvmd/volumes/service/volume_service.hpp"
+
+#include "lvmd/cgroup/io_max.hpp"
+#include "lvmd/model/names.hpp"
+#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/request_rules.hpp"
+#include "lvmd/volumes/service/change_call.hpp"
+#include "lvmd/volumes/service/lv_service.hpp"
+
+namespace lvmd::volumes {
+
+Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                            const v1::CreateVolumeRequest& request) {
+  proto::CreateLVRequest plain;
+  plain.set_name(request.name());
+  plain.set_device_class(request.device_class());
+  *plain.mutable_tags() = request.tags();
+  plain.set_lvcreate_option_class(request.lvcreate_option_class());
+  plain.set_size_bytes(request.size_bytes());
+  ASSIGN_OR_RETURN(auto change, check(catalog, plain));
+  RETURN_IF_ERROR(model::check_mkfs_option_class(catalog, request.mkfs_option_class()));
+  for (const std::string& tag : model::format_tags(
+           {.encrypted = request.encrypted(), .mkfs_option_class = request.mkfs_option_class()}))
+    change.request.mutable_create()->add_marks(tag);
+  return change;
+}
+
+Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                            const v1::SetIoLimitsRequest& request) {
+  ASSIGN_OR_RETURN(const auto device_class, find_class(catalog, request.device_class()));
+  RETURN_IF_ERROR(model::check_lv_name("name", request.name()));
+  ASSIGN_OR_RETURN(const auto limits, parse_io_limits("io_limits", request.io_limits()));
+  CheckedChange change{
+      .volume_group = device_class->volume_group, .volume = request.name(), .request = {}};
+  internal::ChangeTags& tags = *change.request.mutable_tags();
+  tags.set_name(request.name());
+  tags.set_device_class(device_class->name);
+  tags.add_replace(std::string{model::kIoLimitsKey});
+  if (!limits.is_unlimited()) tags.add_add(model::io_limits_tag(limits));
+  return change;
+}
+
+server::UnaryReactor* VolumeService::CreateVolume(server::Context* context,
+                                                  const v1::CreateVolumeRequest* request,
+                                                  v1::CreateVolumeResponse* response) {
+  server::CallRecord record = host_.record("CreateVolume", *context, log::Priority::kInfo);
+  record.set_volume(request->name());
+  return guarded(*context, record, [&]() -> server::UnaryReactor* {
+    auto checked = check(*backend_.catalog(), *request);
+    if (!checked) return respond(*context, record, std::unexpected(checked.error()));
+    if (auto tagged = add_mutable_tags(*context, checked->request); !tagged)
+      return respond(*context, record, tagged);
+    return submit_change(
+        backend_, host_, *context, record, "CreateVolume", std::move(*checked),
+        [response](const ChangeResult::value_type& lv) {
+          if (lv)
+            response->set_size_bytes(static_cast<std::int64_t>(model::usable_size(*lv).value));
+        });
+  });
+}
+
+server::UnaryReactor* VolumeService::SetIoLimits(server::Context* context,
+                                                 const v1::SetIoLimitsRequest* request,
+                                                 v1::SetIoLimitsResponse* response) {
+  server::CallRecord record = host_.record("SetIoLimits", *context, log::Priority::kInfo);
+  record.set_volume(request->name());
+  return guarded(*context, record, [&]() -> server::UnaryReactor* {
+    const auto catalog = backend_.catalog();
+    auto checked = check(*catalog, *request);
+    if (!checked) return respond(*context, record, std::unexpected(checked.error()));
+    return submit_change(
+        backend_, host_, *context, record, "SetIoLimits", std::move(*checked),
+        [response, catalog](const ChangeResult::value_type& lv) {
+          if (lv) response->set_problem(cgroup::IoMax{catalog->io_cgroups}.problem_of(*lv));
+        });
+  });
+}
+
+}  // namespace lvmd::volumes

@@ -1,0 +1,35 @@
+// Implements lvmd.v1.VolumeService: encryption, mkfs options and IO limits of volumes [P-CRYPT-1,
+// P-MKFS-2, P-IO-1].
+#pragma once
+
+#include "lvmd/server/host.hpp"
+#include "lvmd/server/rpc.hpp"
+#include "lvmd/v1/volume.grpc.pb.h"
+#include "lvmd/volumes/service/backend.hpp"
+#include "lvmd/volumes/service/request_checks.hpp"
+
+namespace lvmd::volumes {
+
+// Like those of request_checks.hpp.
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::CreateVolumeRequest& request);
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::SetIoLimitsRequest& request);
+
+class VolumeService final : public v1::VolumeService::CallbackService {
+ public:
+  // `backend` and `host` must outlive the service.
+  VolumeService(Backend& backend, server::Host& host) : backend_(backend), host_(host) {}
+
+  server::UnaryReactor* CreateVolume(server::Context* context,
+                                     const v1::CreateVolumeRequest* request,
+                                     v1::CreateVolumeResponse* response) override;
+  server::UnaryReactor* SetIoLimits(server::Context* context, const v1::SetIoLimitsRequest* request,
+                                    v1::SetIoLimitsResponse* response) override;
+
+ private:
+  Backend& backend_;
+  server::Host& host_;
+};
+
+}  // namespace lvmd::volumes

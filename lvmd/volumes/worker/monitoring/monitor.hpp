@@ -1,0 +1,76 @@
+// The worker's periodic duties: it extends thin pools [P-GROW-1] and enforces IO limits [P-IO-2].
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "lvmd/volumes/worker/execution/group_reader.hpp"
+#include "lvmd/volumes/worker/execution/lvm_executor.hpp"
+#include "lvmd/volumes/worker/monitoring/throttle.hpp"
+#include "lvmd/volumes/worker/plan/plan.hpp"
+#include "lvmd/volumes/worker/recovery/recovery.hpp"
+
+namespace lvmd::volumes::worker {
+
+// Failures become health warnings. Not thread-safe. The references must outlive the object.
+class Monitor {
+ public:
+  // Executes a plan, and updates the VgState argument to the state after it.
+  using Execute = std::function<Status(const Plan&, model::VgState&)>;
+
+  Monitor(const model::ClassCatalog& catalog, GroupReader& group, LvmExecutor& executor,
+          Recovery& recovery, Execute execute)
+      : catalog_(catalog),
+        group_(group),
+        executor_(executor),
+        recovery_(recovery),
+        execute_(std::move(execute)),
+        throttle_(catalog) {}
+
+  // Takes over a new state of the group, and enforces its IO limits.
+  void update(const model::VgState& state);
+
+  // Returns the time until step() is due, or nullopt if the group uses neither feature.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
+
+  // Returns true if it has changed the group. Runs LVM only to extend a pool.
+  [[nodiscard]] bool step();
+
+  // Lifts the IO limits of a volume until the next update() or step() [P-IO-3].
+  void lift_limits(const model::LogicalVolume& lv);
+
+  // Lifts the limits of a snapshot's source and flushes `device`, which is its own or its mapping.
+  // Extends pools meanwhile, because the flush may fill one. Updates `state` if it does.
+  [[nodiscard]] Status flush(const model::LogicalVolume& source, const model::DeviceState& device,
+                             model::VgState& state);
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Pool {
+    std::string id{};
+    double data_percent = 0;
+    // Before this time, lvmd does not repeat an extension that has failed or is impossible.
+    Clock::time_point retry_at{};
+  };
+
+  void enforce_limits();
+  [[nodiscard]] bool extend_pools();
+  [[nodiscard]] bool has_reached_threshold(const model::ThinPoolTarget& target, Pool& pool);
+  [[nodiscard]] bool extend(const model::ThinPoolTarget& target, Pool& pool);
+
+  const model::ClassCatalog& catalog_;
+  GroupReader& group_;
+  LvmExecutor& executor_;
+  Recovery& recovery_;
+  Execute execute_;
+  Throttle throttle_;
+  std::string group_id_;
+  // By name.
+  std::map<std::string, Pool> pools_;
+  Clock::time_point due_;
+};
+
+}  // namespace lvmd::volumes::worker

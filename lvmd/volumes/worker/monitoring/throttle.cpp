@@ -1,0 +1,57 @@
+#include "lvmd/volumes/worker/monitoring/throttle.hpp"
+
+#include "lvmd/lvm/devmapper/device_mapper.hpp"
+#include "lvmd/lvm/devmapper/mapping.hpp"
+#include "lvmd/model/ownership.hpp"
+
+namespace lvmd::volumes::worker {
+
+void Throttle::update(const model::VolumeGroup& group) {
+  group_id_ = group.id;
+  group_name_ = group.name;
+  std::map<std::string, Limited> volumes;
+  for (const model::LogicalVolume& lv : group.logical_volumes)
+    if (const IoLimits limits = model::io_limits_of(lv);
+        !limits.is_unlimited() || volumes_.contains(lv.id))
+      volumes[lv.id] = {.limits = limits,
+                        .device = lv.device.value_or(model::DeviceState{}),
+                        .encrypted_name = model::format_of(lv.tags).encrypted ? lv.name : ""};
+  volumes_ = std::move(volumes);
+}
+
+Status Throttle::enforce() {
+  if (volumes_.empty()) return {};
+  cgroup::IoMax files{catalog_.io_cgroups};
+  Status enforced;
+  for (auto& [id, volume] : volumes_) {
+    if (auto written = limit_mapping(files, volume, volume.limits); !written)
+      enforced = std::move(written);
+    if (files.has(volume.device, volume.limits)) continue;
+    // The number may belong to another device by now.
+    ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group_id_, id));
+    volume.device = device.value_or(model::DeviceState{});
+    if (!device || !device->live_table) continue;
+    if (auto written = files.set(*device, volume.limits); !written) enforced = std::move(written);
+  }
+  if (enforced)
+    std::erase_if(volumes_, [](const auto& entry) { return entry.second.limits.is_unlimited(); });
+  return enforced;
+}
+
+Status Throttle::lift(const model::LogicalVolume& lv) const {
+  if (!volumes_.contains(lv.id) || !lv.is_active()) return {};
+  cgroup::IoMax files{catalog_.io_cgroups};
+  RETURN_IF_ERROR(files.set(*lv.device, {}));
+  return limit_mapping(files, volumes_.at(lv.id), {});
+}
+
+Status Throttle::limit_mapping(cgroup::IoMax& files, const Limited& volume,
+                               const IoLimits& limits) const {
+  if (volume.encrypted_name.empty()) return {};
+  ASSIGN_OR_RETURN(const auto mapping,
+                   devmapper::Mapping::find(group_name_, volume.encrypted_name));
+  if (!mapping || !mapping->state().live_table) return {};
+  return files.set(mapping->state(), limits);
+}
+
+}  // namespace lvmd::volumes::worker

@@ -1,0 +1,209 @@
+// The methods of VolumeGroupWorker that execute a plan.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <thread>
+#include <type_traits>
+#include <utility>
+
+#include "lib/base/failpoint.hpp"
+#include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/volumes/worker/execution/device_checks.hpp"
+#include "lvmd/volumes/worker/execution/event_sink.hpp"
+#include "lvmd/volumes/worker/execution/kernel_state.hpp"
+#include "lvmd/volumes/worker/execution/new_volume.hpp"
+#include "lvmd/volumes/worker/execution/volume_node.hpp"
+#include "lvmd/volumes/worker/plan/checks.hpp"
+#include "lvmd/volumes/worker/plan/commands.hpp"
+#include "lvmd/volumes/worker/plan/removal.hpp"
+#include "lvmd/volumes/worker/volume_group_worker.hpp"
+
+namespace lvmd::volumes::worker {
+namespace {
+
+// After this time, the health check names the flush before a snapshot.
+constexpr std::chrono::seconds kFlushTimeout{60};
+
+}  // namespace
+
+namespace {
+
+constexpr int kLockAttempts = 100;
+constexpr std::chrono::milliseconds kLockPause{50};
+
+}  // namespace
+
+Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) {
+  const Intent& intent = plan.intent;
+  std::optional<model::LogicalVolume> before;
+  if (const model::LogicalVolume* const lv = state.group->find(intent.volume)) before = *lv;
+  if (intent.kind == Intent::Kind::kRemove) {
+    RETURN_IF_ERROR(check_unused(*state.group, *before));
+    RETURN_IF_ERROR(prepare_removal(intents_, *state.group, *before, intent.erase));
+  }
+  if (intent.kind == Intent::Kind::kResize) monitor_.lift_limits(*before);
+  ASSIGN_OR_RETURN(auto mapping, flush_source(plan, state));
+  RETURN_IF_ERROR(begin(intent));
+  failpoint("worker.begun");
+  Status done;
+  if (intent.kind == Intent::Kind::kRemove) {
+    done = execute_removal(plan, *before, state);
+  } else {
+    done = run_commands(plan, std::move(mapping));
+    if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
+    state = group_.read();
+    if (done) done = finish(intent, before, state);
+  }
+  // The lvm program may have died during the change.
+  if (!done) recovery_.resume();
+  failpoint("worker.finished");
+  if (done) {
+    done = end(intent);
+  } else {
+    done = std::unexpected(recover_from(std::move(done.error()), intent, state));
+    state = group_.read();
+  }
+  failpoint("worker.ended");
+  return done;
+}
+
+Result<std::optional<devmapper::Mapping>> VolumeGroupWorker::flush_source(const Plan& plan,
+                                                                          model::VgState& state) {
+  const model::LogicalVolume* const found = state.group->find(plan.flushed_volume);
+  if (found == nullptr || !found->is_active()) return std::nullopt;
+  const model::LogicalVolume source = *found;
+  std::optional<devmapper::Mapping> mapping;
+  if (model::format_of(source.tags).encrypted) {
+    ASSIGN_OR_RETURN(mapping, devmapper::Mapping::find(volume_group_, source.name));
+    // A mapping that somebody else has suspended stays suspended.
+    if (mapping && (mapping->state().suspended || !mapping->state().live_table))
+      return std::nullopt;
+  }
+  const auto flushing = executor_.report_step("syncfs", source.name, kFlushTimeout);
+  RETURN_IF_ERROR(monitor_.flush(source, mapping ? mapping->state() : *source.device, state));
+  RETURN_IF_ERROR(state.group);
+  return mapping;
+}
+
+Status VolumeGroupWorker::run_commands(const Plan& plan,
+                                       std::optional<devmapper::Mapping> mapping) {
+  if (mapping) {
+    // The volume's users must not wait for the lock too.
+    for (int attempt = 0;; ++attempt) {
+      ASSIGN_OR_RETURN(const auto lock, group_.try_lock_vg());
+      if (lock) break;
+      if (attempt == kLockAttempts)
+        return fail(Code::kAborted, "another process holds the lock of volume group {}: try again",
+                    volume_group_)
+            .because(reason::kVolumeGroupLocked);
+      std::this_thread::sleep_for(kLockPause);
+    }
+    const auto suspending =
+        executor_.report_step("dmsetup suspend", plan.flushed_volume, kFlushTimeout);
+    RETURN_IF_ERROR(mapping->suspend());
+    failpoint("worker.frozen");
+  }
+  for (const lvm::LvmCommand& command : plan.commands) {
+    const Status done = executor_.run(command);
+    failpoint("worker.ran");
+    if (mapping) RETURN_IF_ERROR(std::exchange(mapping, std::nullopt)->resume());
+    RETURN_IF_ERROR(done);
+  }
+  return {};
+}
+
+Status VolumeGroupWorker::sync_device_size(const std::string& volume, model::VgState& state) {
+  const model::LogicalVolume* const lv = state.group->find(volume);
+  if (lv == nullptr || check_device_size(*lv)) return {};
+  const Intent intent{.kind = Intent::Kind::kResize,
+                      .volume = volume,
+                      .vg_id = state.group->id,
+                      .seqno = state.group->seqno,
+                      .lv_id = lv->id,
+                      .ownership = {}};
+  RETURN_IF_ERROR(begin(intent));
+  recover();
+  state = group_.read();
+  return check_recovered(volume);
+}
+
+Status VolumeGroupWorker::commit(const Plan& plan, model::VgState& state) {
+  if (plan.only_if_blank) {
+    const auto probing = executor_.report_step("blkid", plan.intent.volume, kProbeTimeout);
+    RETURN_IF_ERROR(check_blank(*state.group->find(plan.intent.volume)));
+  }
+  // After a kill, the next worker would not know of limits whose tag is gone.
+  if (const auto* const lv = state.group->find(plan.intent.volume);
+      lv != nullptr && !plan.commands.empty())
+    monitor_.lift_limits(*lv);
+  failpoint("worker.marking");
+  Status done;
+  for (const lvm::LvmCommand& command : plan.commands)
+    if (done) done = executor_.run(command);
+  if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
+  failpoint("worker.marked");
+  state = group_.read();
+  return done;
+}
+
+Status VolumeGroupWorker::execute_removal(const Plan& plan, const model::LogicalVolume& lv,
+                                          model::VgState& state) {
+  // Another process may remove volumes while it holds LVM's lock. These must not count as lost.
+  model::VolumeGroup before = *state.group;
+  const auto read_again = [&] {
+    if (auto now = group_.read(); now.group) before = *std::move(now.group);
+  };
+  Status done;
+  for (const lvm::LvmCommand& command : plan.commands)
+    if (done) {
+      done = executor_.run(command, read_again);
+      failpoint("worker.ran");
+    }
+  state = group_.read();
+  // lvremove deactivates the volume before its commit, which can fail.
+  if (const auto left = find_in(state, lv.name);
+      lv.is_active() && left && *left && !(*left)->is_active()) {
+    if (const auto active = executor_.run(activate_command(executor_.path(lv.name))); !active)
+      log::warning(
+          fmt::format("{} was not removed and is not active: {}. Run `lvchange -ay {}`",
+                      executor_.path(lv.name), active.error().message, executor_.path(lv.name)),
+          {{log::kVg, volume_group_}, {log::kLv, lv.name}});
+    state = group_.read();
+  }
+  if (!state.group) return done ? std::unexpected(state.group.error()) : done;
+  // Only the state shows whether the volume exists: a command may fail after its commit.
+  if (const model::LogicalVolume* const left = state.group->find(lv.name)) {
+    if (!done) return done;
+    RETURN_IF_ERROR(check_no_dependents(*state.group, *left));
+    return fail(Code::kInternal, "{} still exists after lvremove", lv.path);
+  }
+  remove_links(lv, executor_);
+  RETURN_IF_ERROR(check_no_volume_lost(before, *state.group, lv));
+  return done ? check_kernel(*state.group, lv) : done;
+}
+
+Status VolumeGroupWorker::remove_erased(const model::LogicalVolume& lv, model::VgState& state) {
+  if (state.group->find(lv.name) == nullptr) return {};
+  RETURN_IF_ERROR(check_recovered(lv.pool));
+  return execute_plan(plan_remove_unchecked(*state.group, lv, model::Erase::kNone), state);
+}
+
+Status VolumeGroupWorker::finish(const Intent& intent,
+                                 const std::optional<model::LogicalVolume>& before,
+                                 const model::VgState& after) {
+  ASSIGN_OR_RETURN(const auto lv, find_in(after, intent.volume));
+  if (lv == nullptr)
+    return fail(Code::kInternal, "{} does not exist after the {} operation",
+                executor_.path(intent.volume), to_string(intent.kind));
+  RETURN_IF_ERROR(check_kernel(*after.group, before.value_or(*lv)));
+  if (!intent.hides_volume()) return {};
+  if (lv->size < intent.ownership.size)
+    return fail(Code::kInternal, "LVM created {} with {} instead of {} bytes", lv->path,
+                lv->size.value, intent.ownership.size.value);
+  return make_ready(*lv, intent, executor_);
+}
+
+}  // namespace lvmd::volumes::worker

@@ -1,0 +1,141 @@
+"""Pods with encrypted and limited claims, mkfs options, and a pool that grows. The ids in brackets
+are rules of docs/internals/csi.md, protocol.md (P-) and reconciler.md (R-)."""
+
+from __future__ import annotations
+
+import json
+
+from tools.testbed.cluster import objects, stage
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.installation import DRIVER
+from tools.testbed.cluster.objects import DEVICE, PATH, WRITER
+
+from .claim_case import MIB, ClaimCase
+
+_KEY = "claim-secret-Xc5Gh2Rt8m"
+_LVMD_YAML = stage.lvmd_yaml() + f"""\
+  - name: growing
+    volume-group: {stage.VOLUME_GROUP}
+    type: thin
+    thin-pool: {{name: small, overprovision-ratio: 20, autoextend: {{step: 32Mi}}}}
+mkfs-option-classes:
+  - {{name: labeled, ext4: [-L, chosen]}}
+"""
+
+
+class Attributes(ClaimCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.stage.node.shell(f"lvcreate -q -y --type thin-pool -L 32M -n small {stage.VOLUME_GROUP}")
+        cls.stage.node.write("/etc/topolvm/lvmd.yaml", _LVMD_YAML)
+        cls.stage.node.shell("systemctl restart lvmd.service")
+        cls.stage.wait_until_ready()
+
+    def storage_class(self, parameters: dict[str, str], key: str = "", suffix: str = "") -> str:
+        """With a `key`, the class is encrypted. The class and its Secret are named after the case."""
+        name = self.name + suffix
+        given = {f"{DRIVER}/{parameter}": value
+                 for parameter, value in {"device-class": "thin", **parameters}.items()}
+        if key:
+            self.create({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name},
+                         "stringData": {"passphrase": key}})
+            given |= {f"{DRIVER}/encrypted": "true",
+                      "csi.storage.k8s.io/node-stage-secret-name": name,
+                      "csi.storage.k8s.io/node-stage-secret-namespace": "default"}
+        self.create({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
+                     "metadata": {"name": name}, "provisioner": DRIVER, "parameters": given,
+                     "allowVolumeExpansion": True, "volumeBindingMode": "WaitForFirstConsumer"})
+        return name
+
+    def refused(self, claim: Claim, words: str) -> None:
+        self.create(objects.pod(claim.name, "sleep infinity", {PATH: claim.name}))
+        self.wait_for_event(claim.read()["metadata"]["uid"], "ProvisioningFailed", words)
+
+    def device(self, claim: Claim) -> str:
+        return f"/dev/{stage.VOLUME_GROUP}/{claim.handle()}"
+
+    def wait_for_limits(self, claim: Claim, limits: str) -> None:
+        line = f"{self.device_of(self.device(claim)).number.strip()} {limits}"
+        read = "cat /sys/fs/cgroup/kubepods*/io.max"
+        self.eventually(line, lambda: line in self.stage.node.run(read)[1],
+                        lambda: self.stage.node.run(read)[1] + self.shown(claim)())
+
+    def test_an_encrypted_claim_is_expanded_and_copied(self) -> None:
+        """[C-ATTR-1, C-ATTR-2, P-CRYPT-1, P-CRYPT-6, R-ATTR-1]"""
+        encrypted = self.storage_class({}, _KEY)
+        claim = self.make_claim(encrypted, "64Mi")
+        numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
+        self.assertEqual(self.stage.node.shell(f"blkid -p -s TYPE -o value {self.device(claim)}"),
+                         "crypto_LUKS")
+        claim.request("128Mi")
+        self.eventually("the file system has grown",
+                        lambda: int(self.in_pod(f"df -Pm {PATH} | tail -1").split()[1]) > 100,
+                        self.shown(claim))
+        self.assert_writes_on(numbers)
+        self.create(objects.snapshot(self.name, claim.name))
+        self.wait_for_snapshot(self.name)
+        copy = self.make_claim(encrypted, "192Mi", "-copy", objects.of_snapshot(self.name))
+        self.run_pod(objects.pod(copy.name, "sleep infinity", {PATH: copy.name}))
+        self.assertEqual(self.in_pod(f"head -1 {PATH}/numbers", copy.name), "0")
+        self.assertGreater(int(self.in_pod(f"df -Pm {PATH} | tail -1", copy.name).split()[1]), 160)
+        self.refused(self.make_claim(self.storage_class({}, suffix="-plain"), "128Mi", "-plain",
+                                     objects.of_snapshot(self.name)), "encrypted")
+
+    def test_an_encrypted_block_claim(self) -> None:
+        """[P-CRYPT-1, P-CRYPT-2, P-CRYPT-3]"""
+        self.mode = "Block"
+        claim = self.make_claim(self.storage_class({}, _KEY), "16Mi")
+        self.start_pod("sleep infinity")
+        self.in_pod(f"echo plaintext | dd of={DEVICE} conv=fsync")
+        self.assertEqual(self.stage.node.run(f"grep -ac plaintext {self.device(claim)}")[1], "0")
+        size = f"blockdev --getsize64 {DEVICE}"
+        self.assertEqual(int(self.in_pod(size)), 16 * MIB)
+        claim.request("32Mi")
+        self.eventually("the device has grown", lambda: int(self.in_pod(size)) == 32 * MIB,
+                        self.shown(claim), 180)
+        self.delete_pod()
+        self.eventually("the key has left the kernel",
+                        lambda: "crypt" not in self.stage.node.shell("dmsetup ls"), self.shown(claim))
+        self.set_key("wrong")
+        self.create(objects.pod(self.name, "sleep infinity", {DEVICE: claim.name}, self.mode))
+        self.wait_for_event(self.pod()["metadata"]["uid"], "FailedMapVolume", "does not open")
+        self.set_key(_KEY)
+        self.wait_for_pod(self.name)
+        self.assertEqual(self.in_pod(f"head -c 9 {DEVICE}"), "plaintext")
+
+    def set_key(self, key: str) -> None:
+        self.stage.plane.kubectl("patch", "secret", self.name,
+                                 f"--patch={json.dumps({'stringData': {'passphrase': key}})}")
+
+    def test_limits_change_under_a_running_pod(self) -> None:
+        """[C-ATTR-3, P-IO-2, R-ATTR-2]"""
+        self.create({"apiVersion": "storage.k8s.io/v1", "kind": "VolumeAttributesClass",
+                     "metadata": {"name": self.name}, "driverName": DRIVER,
+                     "parameters": {f"{DRIVER}/read-iops": "500"}})
+        claim = self.make_claim(self.storage_class({"write-bytes-per-second": "2Mi"}), "64Mi")
+        numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
+        self.wait_for_limits(claim, "rbps=max wbps=2097152 riops=max wiops=max")
+        self.stage.plane.kubectl("patch", "pvc", claim.name, "--patch",
+                                 json.dumps({"spec": {"volumeAttributesClassName": self.name}}))
+        self.eventually(
+            "the claim has the class",
+            lambda: claim.read()["status"].get("currentVolumeAttributesClassName") == self.name,
+            self.shown(claim))
+        self.wait_for_limits(claim, "rbps=max wbps=2097152 riops=500 wiops=max")
+        self.assert_writes_on(numbers)
+
+    def test_mkfs_options(self) -> None:
+        """[P-MKFS-2]"""
+        claim = self.make_claim(self.storage_class({"mkfs-option-class": "labeled"}), "64Mi")
+        self.start_pod("sleep infinity")
+        self.assertEqual(self.stage.node.shell(f"blkid -p -s LABEL -o value {self.device(claim)}"),
+                         "chosen")
+        unknown = self.storage_class({"mkfs-option-class": "misspelled"}, suffix="-unknown")
+        self.refused(self.make_claim(unknown, "64Mi", "-unknown"), "misspelled")
+
+    def test_a_pod_writes_four_times_the_size_of_its_pool(self) -> None:
+        """[P-GROW-1]"""
+        self.make_claim(self.storage_class({"device-class": "growing"}), "256Mi")
+        self.start_pod("sleep infinity")
+        self.in_pod(f"dd if=/dev/zero of={PATH}/file bs=1M count=128 conv=fsync")

@@ -1,0 +1,173 @@
+"""Encrypted volumes. The ids in brackets are rules of docs/internals/protocol.md."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from pathlib import Path
+
+import pytest
+
+from .attributes_node import KEY, OTHER_KEY, AttributesHost
+from .attributes_node import host, shared  # noqa: F401 (fixtures)
+from .lvmctl_host import FAILED, MIB, MOUNTS, USAGE, repository
+
+_TEXT = "plaintext-Jd8Kp3Wz6s"
+_MAPPINGS = "dmsetup ls --target crypt | grep -c crypt"
+
+
+@pytest.mark.parametrize("fs_type", ["ext4", "xfs", "btrfs"])
+def test_a_volume_is_expanded_and_cryptsetup_opens_it(host: AttributesHost, fs_type: str) -> None:
+    """[P-CRYPT-1, P-CRYPT-2]"""
+    path = host.encrypted("a", fs_type, "320Mi")
+    size = f"blockdev --getsize64 $(findmnt -nvo SOURCE {path})"
+    assert int(host.shell(size)) == host.json("describe a")["sizeBytes"] == 320 * MIB
+    host.shell(f"echo {_TEXT} >{path}/file")
+    host.ctl("resize a 480Mi")
+    assert int(host.shell(size)) == 480 * MIB
+    assert int(host.shell(f"df -B1 --output=size {path} | tail -1")) > 400 * MIB
+    host.ctl("unmount a")
+    assert host.run(_MAPPINGS)[1] == "0"
+    assert host.shell("cryptsetup open --key-file /root/key /dev/vg/a plain && mkdir -p /root/m && "
+                      "mount /dev/mapper/plain /root/m && cat /root/m/file && umount /root/m && "
+                      "cryptsetup close plain") == _TEXT
+    host.ctl("remove a --yes")
+
+
+def test_neither_plaintext_nor_key_can_be_found(host: AttributesHost) -> None:
+    """[P-CRYPT-2, P-FEATURE-1]"""
+    host.ctl("create a 32Mi --encrypted")
+    host.ctl("create plain 32Mi")
+    host.ctl("mount plain --format ext4")
+    assert host.stage("a").ok
+    assert not host.stage("a", OTHER_KEY).ok
+    host.shell(f"for path in {host.staging('a')['staging_target_path']} {MOUNTS}/plain; do "
+               f"yes {_TEXT} | head -c 1M >$path/file; done; sync")
+    for name, code in (("plain", 0), ("a", 1)):
+        assert host.run(f"dd if=/dev/vg/{name} bs=4M iflag=direct status=none | grep -ac {_TEXT}")[0] == code
+    assert "a (encryption)" in host.run("lvmctl doctor")[1]
+    host.run("lvmctl doctor --bundle /root/bundle.tar.gz")
+    host.write("/root/search.py", (Path(__file__).parent / "secrecy/search.py").read_bytes())
+    host.shell("mkdir /root/bundle && tar -C /root/bundle -xf /root/bundle.tar.gz")
+    host.shell("(cat /root/key; echo; cat /root/other) | "
+               "python3 /root/search.py /root/bundle /run/lvmd /run/udev /etc/lvm /var/lib/lvmd /tmp")
+
+
+def test_a_wrong_or_missing_key_changes_no_byte(host: AttributesHost) -> None:
+    """[P-CRYPT-3]"""
+    host.encrypted("a")
+    host.ctl("unmount a")
+    before = host.digest("a")
+    host.refuses("mount a --format ext4 --key-file /root/other", FAILED, "passphrase does not open")
+    host.refuses("mount a", USAGE, "--key-file")
+    for key in (None, "", OTHER_KEY, KEY + "\n"):
+        refused = host.stage("a", key)
+        assert not refused.ok and "passphrase" in refused.message, refused
+    assert host.digest("a") == before
+    assert host.run(_MAPPINGS)[1] == "0"
+    host.ctl("create plain 8Mi")
+    assert "not encrypted" in host.stage("plain").message
+    host.refuses("mount plain --format ext4 --key-file /root/key", FAILED, "not encrypted")
+    assert host.run("blkid -p /dev/vg/plain")[0] == 2
+
+
+@pytest.mark.parametrize("damage", [
+    "dd if=/dev/zero of=/dev/vg/a bs=1M count=17",
+    "dd if=/dev/urandom of=/dev/vg/a bs=4k count=64",
+    "dd if=/dev/urandom of=/dev/vg/a bs=4k seek=8 count=256",
+    "mkfs.ext4 -qF /dev/vg/a",
+    "cryptsetup luksConvertKey -q --key-file /root/key --pbkdf argon2id --pbkdf-memory 65536 "
+    "--pbkdf-force-iterations 4 /dev/vg/a",
+    "cryptsetup luksFormat -q --cipher null --pbkdf pbkdf2 --pbkdf-force-iterations 1000 /dev/vg/a /root/key",
+])
+def test_a_damaged_or_hostile_header_is_neither_formatted_nor_mounted(host: AttributesHost,
+                                                                      damage: str) -> None:
+    """[P-CRYPT-4]"""
+    host.encrypted("a")
+    host.ctl("unmount a")
+    host.shell(f"{damage} && sync")
+    before = host.digest("a")
+    refused = host.stage("a")
+    assert refused.code == "FAILED_PRECONDITION", refused
+    assert host.digest("a") == before
+    assert host.run(_MAPPINGS)[1] == "0"
+
+
+@pytest.mark.parametrize("place", ["mounter.marked", "mounter.header", "mounter.mapped"])
+def test_an_interrupted_format_is_repeated(host: AttributesHost, place: str) -> None:
+    """[P-CRYPT-2]"""
+    host.ctl("create a 32Mi --encrypted")
+    mount = "mount a --format ext4 --key-file /root/key"
+    host.kill_at(place, f"lvmctl {mount}")
+    host.ctl(mount)
+    host.shell(f"echo {_TEXT} >{MOUNTS}/a/file")
+    host.ctl("unmount a")
+    host.ctl(mount)
+    assert host.shell(f"cat {MOUNTS}/a/file") == _TEXT
+
+
+def test_an_interrupted_expansion_is_repeated(host: AttributesHost) -> None:
+    """[P-CRYPT-1]"""
+    path = host.encrypted("a")
+    host.kill_at("mounter.resize", "lvmctl resize a 96Mi")
+    host.ctl("resize a 96Mi")
+    assert int(host.shell(f"df -B1 --output=size {path} | tail -1")) > 70 * MIB
+
+
+@pytest.mark.parametrize("fs_type", ["ext4", "xfs", "btrfs"])
+def test_a_snapshot_has_what_was_not_synced(host: AttributesHost, fs_type: str) -> None:
+    """[P-CRYPT-5, P-CRYPT-6]"""
+    path = host.encrypted("a", fs_type, "320Mi")
+    written = host.shell(f"head -c 3M /dev/urandom | tee {path}/file | md5sum")
+    host.ctl("snapshot a s")
+    host.ctl("clone s c")
+    assert host.json("describe c")["sizeBytes"] == 320 * MIB
+    host.refuses("mount c", USAGE, "--key-file")
+    host.ctl("mount c --key-file /root/key")
+    assert host.shell(f"md5sum <{MOUNTS}/c/file") == written
+
+
+def test_a_kill_during_a_snapshot_leaves_nothing_suspended(host: AttributesHost) -> None:
+    """[P-CRYPT-5]"""
+    path = host.encrypted("a")
+    host.kill_at("worker.frozen", "timeout 30 lvmctl snapshot a s")
+    host.until("! grep -x 1 /sys/block/dm-*/dm/suspended")
+    host.shell(f"echo {_TEXT} >{path}/file && sync")
+    host.await_health()
+    host.ctl("snapshot a s")
+
+
+def test_copies_keep_the_old_passphrase(host: AttributesHost) -> None:
+    """[P-CRYPT-6, P-CRYPT-7]"""
+    path = host.encrypted("a")
+    host.shell(f"echo {_TEXT} >{path}/file")
+    backup = host.json(f"backup a {repository('a')}")["id"]
+    host.ctl("clone a c")
+    host.shell(r"(cat /root/key; printf '\0') >/root/padded")
+    host.refuses("change-passphrase a --key-file /root/key --new-key-file /root/padded", USAGE,
+                 "equivalent")
+    change = "change-passphrase a --key-file /root/key --new-key-file /root/other"
+    host.kill_at("mounter.added", f"lvmctl {change}")
+    assert "keep the old passphrase" in host.ctl(change).errors
+    host.ctl("unmount a")
+    host.refuses("mount a --key-file /root/key", FAILED, "passphrase does not open")
+    host.ctl(f"restore {backup} r --class thick {repository('a')}")
+    for name, key in (("a", "other"), ("c", "key"), ("r", "key")):
+        host.ctl(f"mount {name} --key-file /root/{key}")
+        assert host.shell(f"cat {MOUNTS}/{name}/file") == _TEXT
+
+
+def test_sixteen_volumes_are_staged_at_once_in_256_mib(host: AttributesHost) -> None:
+    """[P-CRYPT-4]"""
+    calls = ""
+    for number in range(16):
+        host.shell(f"lvmctl create v{number} 8Mi --encrypted")
+        calls += (f"grpcurl -plaintext -d {shlex.quote(json.dumps(host.staging(f'v{number}')))} "
+                  "unix:///var/lib/kubelet/plugins/topolvm.io/csi.sock csi.v1.Node/NodeStageVolume & ")
+    anonymous = "cat /sys/fs/cgroup/system.slice/{lvmd*,system-lvmd*}/memory.stat 2>/dev/null | grep '^anon '"
+    peak = host.shell(
+        f"({calls} wait) >/root/staged 2>&1 & while kill -0 $! 2>/dev/null; do {anonymous} | "
+        "awk '{sum += $2} END {print sum}'; sleep 0.5; done | sort -n | tail -1")
+    assert host.run(_MAPPINGS)[1] == "16", host.shell("cat /root/staged")
+    print(f"peak: {int(peak) // MIB} MiB")
+    assert 0 < int(peak) <= 256 * MIB

@@ -1,0 +1,128 @@
+"""IO limits, thin pools that grow, and mkfs options. The ids in brackets are rules of
+docs/internals/protocol.md."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from .attributes_node import CLASSES, SMALL_POOL, AttributesHost
+from .attributes_node import host, shared  # noqa: F401 (fixtures)
+from .lvmctl_host import CONFIG, FAILED, MOUNTS, USAGE, repository
+
+_IO_MAX = "/sys/fs/cgroup/limited.slice/io.max"
+_POOL_MIB = "lvs --noheadings --nosuffix --units m -o size vg/small | cut -d. -f1"
+
+
+def limited(name: str, limits: str) -> str:
+    """The condition that io.max has these limits for the LV."""
+    return f"grep \"^$(lsblk -dno MAJ:MIN /dev/vg/{name} | tr -d ' ') {limits}\" {_IO_MAX}"
+
+
+def test_limits_survive_expansion_restart_and_activation(host: AttributesHost) -> None:
+    """[P-IO-1, P-IO-2]"""
+    host.ctl("create a 32Mi --write-bytes-per-second 1Mi")
+    host.shell(limited("a", "rbps=max wbps=1048576 riops=max wiops=max"))
+    host.ctl("limit a --read-iops 50")
+    kept = limited("a", "rbps=max wbps=1048576 riops=50 wiops=max")
+    host.ctl("resize a 64Mi")
+    host.shell(kept)
+    host.shell("systemctl restart limited.slice")
+    host.until(kept)
+    # After a reboot the volume has another device number.
+    host.shell("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket lvmd-csi.socket; lvchange -an vg/a; "
+               "lvcreate -qy -L 4M -n b vg; lvchange -ay vg/a; "
+               "systemctl start lvmd.socket lvmd-ro.socket lvmd-csi.socket lvmd.service")
+    host.until(kept)
+    remove = "limit a --read-iops unlimited --write-bytes-per-second unlimited"
+    host.kill_at("worker.marked", f"timeout 30 lvmctl {remove}")
+    host.await_health()
+    host.ctl(remove)
+    assert host.shell(f"cat {_IO_MAX}") == ""
+    for value in ("0", "-1", "fast", "1.5.2Mi"):
+        host.refuses(f"limit a --read-iops={value}", USAGE, "--read-iops")
+
+
+def test_a_limit_that_cannot_be_enforced_is_reported(host: AttributesHost) -> None:
+    """[P-IO-4]"""
+    with host.configured(CLASSES.replace("limited.slice", "missing.slice")):
+        assert "io-limit-cgroups" in host.ctl("create a 8Mi --write-iops 10").errors
+
+
+@pytest.mark.parametrize("options", ["", "--encrypted"])
+def test_a_throttled_volume_does_not_stall_its_group(host: AttributesHost, options: str) -> None:
+    """The limit would let the dirty data out in more than an hour. [P-IO-3]"""
+    host.ctl(f"create a 128Mi --class thin {options}")
+    host.ctl(f"mount a --format ext4 {'--key-file /root/key' if options else ''}")
+    host.ctl("limit a --write-bytes-per-second 4Ki")
+    host.shell("systemd-run -q --wait --slice=limited.slice "
+               f"dd if=/dev/urandom of={MOUNTS}/a/file bs=1M count=20; sync {MOUNTS}/a/file &>/dev/null &")
+    assert host.run("timeout 3 tail --pid=$(pgrep -x sync) -f /dev/null")[0] == 124
+    host.ctl("snapshot a s")
+    host.ctl("create b 8Mi")
+    host.shell(limited("a", "rbps=max wbps=4096"))
+    host.ctl("limit a --write-bytes-per-second unlimited")
+
+
+@pytest.fixture
+def small(host: AttributesHost) -> Iterator[AttributesHost]:
+    """Afterwards the pool has its first size."""
+    yield host
+    host.shell(f"lvremove -qq -f -y vg/small && {SMALL_POOL}")
+    host.restart()
+
+
+def test_a_pool_grows_up_to_its_maximum(small: AttributesHost) -> None:
+    """[P-GROW-1, P-GROW-2]"""
+    small.ctl("create a 1Gi --class growing")
+    small.shell("dd if=/dev/zero of=/dev/vg/a bs=1M count=256 oflag=direct || "
+                "{ journalctl -n 80 -o short-precise; exit 1; }")
+    small.until(f"(($({_POOL_MIB}) == 384))")
+    small.until("lvmd health 2>&1 | grep max-size")
+
+
+@pytest.mark.parametrize("place", ["worker.begun", "worker.ran"])
+def test_a_pool_grows_although_the_worker_is_killed(small: AttributesHost, place: str) -> None:
+    """[P-GROW-1]"""
+    small.ctl("create a 1Gi --class growing")
+    small.shell("head -c 100M /dev/urandom >/root/data")
+    small.kill_at(place, "dd if=/root/data of=/dev/vg/a bs=1M oflag=direct")
+    small.shell("dd if=/dev/vg/a bs=1M count=100 iflag=direct status=none | cmp - /root/data; code=$?; "
+                "rm /root/data; exit $code")
+    small.until(f"(($({_POOL_MIB}) > 160))")
+    small.await_health()
+
+
+def test_check_config_reports_the_autoextension_of_lvm(host: AttributesHost) -> None:
+    """[P-GROW-3]"""
+    local = "/etc/lvm/lvmlocal.conf"
+    assert "autoextend" not in host.shell(f"lvmd check-config {CONFIG} 2>&1")
+    said = host.run(f"echo 'activation {{ thin_pool_autoextend_threshold = 80 }}' >{local}; "
+                    f"lvmd check-config {CONFIG} 2>&1; : >{local}")[1]
+    assert "thin_pool_autoextend_threshold" in said
+
+
+@pytest.mark.parametrize("fs_type", ["ext4", "xfs", "btrfs"])
+def test_mkfs_gets_the_options_of_the_class(host: AttributesHost, fs_type: str) -> None:
+    """[P-MKFS-1, P-MKFS-2]"""
+    host.ctl("create a 320Mi --class thin --mkfs-option-class labeled")
+    host.ctl(f"mount a --format {fs_type}")
+    assert host.shell("blkid -p -s LABEL -o value /dev/vg/a") == "chosen"
+
+
+def test_a_restore_uses_the_options(host: AttributesHost) -> None:
+    """[P-MKFS-2]"""
+    written = host.fill("a")
+    backup = host.json(f"backup a {repository('plain')}")["id"]
+    host.ctl(f"restore {backup} r --mkfs-option-class labeled {repository('plain')}")
+    assert host.checksum("r") == written
+    assert host.shell("blkid -p -s LABEL -o value /dev/vg/r") == "chosen"
+
+
+def test_bad_mkfs_options_are_errors(host: AttributesHost) -> None:
+    """[P-MKFS-2]"""
+    host.refuses("create a 8Mi --mkfs-option-class none", USAGE, "none")
+    assert host.volumes() == set()
+    host.ctl("create a 8Mi --mkfs-option-class broken")
+    assert "no-such-feature" in host.ctl("mount a --format ext4", FAILED).errors
