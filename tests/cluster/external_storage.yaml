@@ -3,6 +3,8 @@ StorageClass:
   FromExistingClassName: thin
 SnapshotClass:
   FromExistingClassName: lvmd
+VolumeAttributesClass:
+  FromExistingClassName: limited
 DriverInfo:
   Name: topolvm.io
   Capabilities:

@@ -26,6 +26,13 @@ _MOST_VOLUMES = 16
 _LVMD_YAML = stage.lvmd_yaml().replace(
     f"node-name: {NODE}", f"node-name: {NODE}, max-volumes: {_MOST_VOLUMES}").replace(
     "overprovision-ratio: 5.0", "overprovision-ratio: 20.0")
+_ATTRIBUTES_CLASS = """
+apiVersion: storage.k8s.io/v1
+kind: VolumeAttributesClass
+metadata: {name: limited}
+driverName: topolvm.io
+parameters: {topolvm.io/write-iops: "10000"}
+"""
 # Tests that do not find out that they do not apply.
 _NOT_HERE = ("any volume data source",)
 # A name begins with the kind of volume and tags. The group follows.
@@ -53,6 +60,7 @@ def results(request: pytest.FixtureRequest) -> None:
     bed.wait_until_ready()
     bed.plane.kubectl("wait", f"csinode/{NODE}", "--timeout=90s",
                       f"--for=jsonpath={{.spec.drivers[0].allocatable.count}}={_MOST_VOLUMES}")
+    bed.plane.kubectl("apply", "--filename=-", input=_ATTRIBUTES_CLASS)
     # A case without a group is about all tests.
     groups = {getattr(case, "group", "") for case in external_storage.selected_cases(request)}
     selected = [""] if "" in groups else [f"{_KIND}{group} " for group in groups]
@@ -77,6 +85,7 @@ class ExternalStorage(unittest.TestCase):
     test_volume_io = _group("volumeIO")
     test_volume_limits = _group("volumeLimits")
     test_volume_mode = _group("volumeMode")
+    test_volume_modify = _group("volume-modify")
     test_volume_stress = _group("volume-stress")
     test_volumes = _group("volumes")
 

@@ -3,13 +3,16 @@ there. They check the rules of docs/internals/csi.md and section 17 of docs/inte
 
 from __future__ import annotations
 
-from .sanity import BLOCK, THICK, THIN
+from .sanity import BLOCK, ENCRYPTED, THICK, THIN
 from .sanity_case import SanityCase
 
 
 class Sanity(SanityCase):
     def test_thin(self) -> None:
         self.check(THIN, 75)
+
+    def test_encrypted(self) -> None:
+        self.check(ENCRYPTED, 75)
 
     def test_thick(self) -> None:
         self.check(THICK, 55)

@@ -20,7 +20,7 @@ _END_SECONDS = 120
 # Of the order, which is the same in each run.
 _SEED = 1
 LEFT_OUT = (
-    "ModifyVolume", "volume attribute class", "GroupController", "Health", "max attach limit",
+    "GroupController", "Health", "max attach limit",
     "is already published but is incompatible", "accessibility requirements",
     "pagination should detect volumes added between pages")
 """Words in the names of the tests that csi-test leaves out by itself, because lvmd's driver does not
@@ -37,12 +37,15 @@ class Volumes:
     """mount or block"""
     skipped: tuple[str, ...] = ()
     """Words in the names of the tests that do not run."""
+    passphrase: str = ""
+    """The volumes are encrypted unless this is empty."""
 
     def __str__(self) -> str:
-        return f"{self.device_class}-{self.access}"
+        return f"{self.device_class}-{self.access}" + ("-encrypted" if self.passphrase else "")
 
 
 THIN = Volumes("thin", "mount")
+ENCRYPTED = Volumes("thin", "mount", passphrase="of-the-conformance-tests")
 THICK = Volumes("thick", "mount", (*_SNAPSHOTS, "source"))
 """There are no snapshots and no clones of thick volumes."""
 BLOCK = Volumes("thin", "block", _SNAPSHOTS)
@@ -69,7 +72,7 @@ class Driver:
             f"mkdir --parents {FOLDER} && ({_PATH} --node={self.node_socket} "
             f"--controller={self.controller_socket} --device-class={volumes.device_class} "
             f"--access={volumes.access} --ginkgo.no-color --ginkgo.seed={_SEED} "
-            f"--ginkgo.timeout={_RUN_SECONDS}s "
+            f"--ginkgo.timeout={_RUN_SECONDS}s --passphrase={volumes.passphrase} "
             f"--ginkgo.junit-report={run}.xml {skip} >{run}.log 2>&1; echo $? >{run}.code) "
             "</dev/null >/dev/null 2>&1 &")
         code = self._wait_for(f"{run}.code", f"{run}.log")

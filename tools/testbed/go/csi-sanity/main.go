@@ -39,6 +39,7 @@ var (
 	driver     = flag.String("driver", "topolvm.io", "name of the driver")
 	class      = flag.String("device-class", "", "device class of the volumes")
 	access     = flag.String("access", "mount", "mount or block")
+	passphrase = flag.String("passphrase", "", "encrypt the volumes with this passphrase")
 )
 
 // outcome is what the tests call for a failure.
@@ -92,6 +93,10 @@ func makeStaging(given string) (string, error) { return given, os.MkdirAll(given
 func adapt(ctx context.Context, method string, request, reply any,
 	connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	switch request := request.(type) {
+	case *csi.NodeStageVolumeRequest:
+		if *passphrase != "" {
+			request.Secrets = map[string]string{"passphrase": *passphrase}
+		}
 	case *csi.NodePublishVolumeRequest:
 		request.TargetPath = place(request.TargetPath)
 	case *csi.NodeUnpublishVolumeRequest:
@@ -139,6 +144,10 @@ func main() {
 	config.TestVolumeSize = size
 	config.TestVolumeExpandSize = 2 * size
 	config.TestVolumeParameters = map[string]string{"topolvm.io/device-class": *class}
+	config.TestVolumeMutableParameters = map[string]string{"topolvm.io/write-iops": "100000"}
+	if *passphrase != "" {
+		config.TestVolumeParameters["topolvm.io/encrypted"] = "true"
+	}
 	config.StagingPath = staging()
 	config.CreateTargetDir, config.RemoveTargetPath = makeFolders, removeFolders
 	config.CreateStagingDir, config.RemoveStagingPath = makeStaging, os.Remove
