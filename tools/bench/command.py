@@ -25,6 +25,7 @@ _BENCHES = {
     "reconcile": ("reconcile", "the reconciler: traffic and memory with 10,000 CRs, a restart"),
     "csi": ("csi", "claims and pods with lvmd's CSI driver and TopoLVM's, in one cluster"),
     "transfer": ("transfer", "backup and restore of 1 GB, compared with restic alone"),
+    "io": ("volume_io", "fio on plain, encrypted and limited volumes, and on ones made by hand"),
     "cluster": ("cluster", "csi-controller and TopoLVM's controller with simulated nodes; no VM"),
 }
 _REPORT_TEXT = "no measurement: judges and draws the stored numbers"
@@ -96,7 +97,8 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         raise DevError("bench: --against is an option of peer")
     volumes, clusters = _sizes(arguments)
     process.end_normally_on_sigterm()
-    groups = {_ALL: ("vm", "bench"), "cluster": ("bench",)}.get(arguments.name, ("vm",))
+    groups = {_ALL: ("vm", "bench"), "cluster": ("bench",),
+              "io": ("vm", "fio")}.get(arguments.name, ("vm",))
     packages.ensure("base", "build", "e2e", *groups)
     bench = importlib.import_module(f"tools.bench.{_BENCHES[arguments.name][0]}")
     output.mkdir(parents=True, exist_ok=True)

@@ -1,0 +1,106 @@
+"""`./dev bench io`: fio on volumes of lvmd and on the same made by hand, and on limited volumes."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import statistics
+import subprocess
+import tempfile
+from pathlib import Path
+
+from tools.testbed import paths
+from tools.testbed.node import Node
+from tools.testbed.progress import Progress
+from tools.testbed.vm_session import installed_vm
+
+from .options import Options
+
+_TURNS, _SECONDS = 5, 3
+_MOUNTS = "/run/lvmd/mounts"
+_GROUP = "vgcreate -q vg /dev/disk/by-id/virtio-data0 && mkdir -p /etc/topolvm"
+_CONFIG = """\
+device-classes: [{name: thick, volume-group: vg, default: true, spare-gb: 0}]
+"""
+_VOLUMES = f"""
+set -e
+systemctl start lvmd-ro.socket
+printf passphrase >/root/key
+for name in plain limited; do lvmctl create $name 256Mi; lvmctl mount $name --format ext4; done
+lvmctl create encrypted 256Mi --encrypted
+lvmctl mount encrypted --format ext4 --key-file /root/key
+lvcreate -qy -L 256M -n lv vg
+lvcreate -qy -L 272M -n luks vg
+cryptsetup luksFormat -q --pbkdf pbkdf2 --sector-size 4096 /dev/vg/luks /root/key
+cryptsetup open --key-file /root/key /dev/vg/luks luks
+for device in /dev/vg/lv /dev/mapper/luks; do
+  mkfs.ext4 -q -b 4096 -E lazy_itable_init=0 $device
+  mount --mkdir $device {_MOUNTS}/$(basename $device)
+done
+for path in {_MOUNTS}/*; do dd if=/dev/zero of=$path/file bs=1M count=64 conv=fsync; done
+"""
+# By the option of lvmctl that limits it: fio's pattern, block size and figure, and the limit.
+_LOADS = {
+    "read-bytes-per-second": ("read", "256k", "bw_bytes", 4 << 20),
+    "write-bytes-per-second": ("write", "256k", "bw_bytes", 4 << 20),
+    "read-iops": ("randread", "4k", "iops", 200),
+    "write-iops": ("randwrite", "4k", "iops", 200),
+}
+# A volume of lvmd, the same made by hand, and the smallest ratio.
+_PAIRS = (("plain", "lv", 0.97), ("encrypted", "luks", 0.95))
+
+
+def run(progress: Progress, output: Path, _options: Options) -> int:
+    """Returns 1 if a goal is missed by more than the noise."""
+    rows = []
+    with tempfile.TemporaryDirectory(dir=paths.CACHE) as share:
+        _copy_fio(Path(share))
+        # lvmd is not in the path of the data, so the build of the tests serves.
+        with installed_vm(progress, Path(share)) as machine:
+            node = Node(machine, _GROUP, _CONFIG)
+            node.shell(_VOLUMES)
+            for load, (*_, limit) in _LOADS.items():
+                progress(f"measuring {load}")
+                rows += [_compare(node, load, *pair) for pair in _PAIRS]
+                node.shell(f"lvmctl limit limited --{load} {limit}")
+                ratio = _measure(node, "limited", load, 2 * _SECONDS) / limit
+                node.shell(f"lvmctl limit limited --{load} unlimited")
+                rows.append({"load": load, "volume": "limited", "ratio": ratio, "noise": 0.0,
+                             "met": abs(ratio - 1) <= 0.1})
+    (output / "io.json").write_text(json.dumps(rows, indent=2), encoding="utf-8")
+    print(f"{'load':24}{'volume':11}ratio  noise  goal")
+    for row in rows:
+        print(f"{row['load']:24}{row['volume']:11}{row['ratio']:5.2f}  {row['noise']:5.2f}  "
+              f"{'met' if row['met'] else 'missed'}")
+    return 0 if all(row["met"] for row in rows) else 1
+
+
+def _compare(node: Node, load: str, ours: str, by_hand: str, goal: float) -> dict[str, object]:
+    """The noise is twice the standard error of the mean ratio."""
+    ratios = []
+    for turn in range(_TURNS):
+        order = (ours, by_hand) if turn % 2 else (by_hand, ours)
+        figures = {name: _measure(node, name, load, _SECONDS) for name in order}
+        ratios.append(figures[ours] / figures[by_hand])
+    ratio, noise = statistics.mean(ratios), 2 * statistics.stdev(ratios) / _TURNS ** 0.5
+    return {"load": load, "volume": ours, "ratio": ratio, "noise": noise,
+            "met": ratio >= goal or ratio + noise >= 1}
+
+
+def _measure(node: Node, volume: str, load: str, seconds: int) -> float:
+    pattern, block, figure, _ = _LOADS[load]
+    printed = node.shell(
+        f"LD_LIBRARY_PATH=/mnt /mnt/fio --name=load --filename={_MOUNTS}/{volume}/file --size=64M "
+        f"--rw={pattern} --bs={block} --direct=1 --thread --time_based --runtime={seconds} "
+        "--output-format=json 2>/dev/null")
+    return float(json.loads(printed)["jobs"][0][pattern.removeprefix("rand")][figure])
+
+
+def _copy_fio(share: Path) -> None:
+    """The VM has no fio, whose libraries would make each test's image larger."""
+    program = shutil.which("fio") or "fio"
+    listed = subprocess.run(["ldd", program], check=True, capture_output=True, text=True).stdout
+    for file in (program, *re.findall(r"=> (/\S+)", listed)):
+        shutil.copy(file, share)
+    share.chmod(0o755)
