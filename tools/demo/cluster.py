@@ -14,19 +14,19 @@ from tools.testbed.cluster.claim import Claim
 from tools.testbed.vm.cluster import IMAGE
 
 _WAIT_SECONDS = 120.0
-_CLAIM, _RESTORED, _CLONE = "data", "restored", "clone"
-_ALL_CLAIMS = (_CLAIM, _RESTORED, _CLONE)
+_CLAIM, _RESTORED, _CLONE, _ENCRYPTED = "data", "restored", "clone", "encrypted"
+_ALL_CLAIMS = (_CLAIM, _RESTORED, _CLONE, _ENCRYPTED)
 _READER = "reader"
 
 
-def _claim(name: str, source: str = "") -> str:
+def _claim(name: str, source: str = "", storage_class: str = installation.THIN) -> str:
     return f"""\
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {name}
 spec:
-  storageClassName: {installation.THIN}
+  storageClassName: {storage_class}
   accessModes: [ReadWriteOnce]
   resources: {{requests: {{storage: 256Mi}}}}
 {source}"""
@@ -62,6 +62,19 @@ spec:
   volumeSnapshotClassName: {installation.SNAPSHOTS}
   source: {{persistentVolumeClaimName: {_CLAIM}}}
 """
+_ENCRYPTED_CLASS = f"""\
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata:
+  name: {_ENCRYPTED}
+provisioner: {installation.DRIVER}
+volumeBindingMode: WaitForFirstConsumer
+parameters:
+  topolvm.io/encrypted: "true"
+  topolvm.io/write-bytes-per-second: 1Mi
+  csi.storage.k8s.io/node-stage-secret-name: volume-key
+  csi.storage.k8s.io/node-stage-secret-namespace: default
+"""
 _FROM_SNAPSHOT = "  dataSource: {apiGroup: snapshot.storage.k8s.io, kind: VolumeSnapshot, name: before}\n"
 _FROM_CLAIM = f"  dataSource: {{kind: PersistentVolumeClaim, name: {_CLAIM}}}\n"
 
@@ -79,6 +92,7 @@ class Story:
         self._write()
         self._grow()
         self._copy()
+        self._encrypt()
         self._remove()
 
     def _show_cluster(self) -> None:
@@ -123,9 +137,20 @@ class Story:
         self._in_pod(_READER, f"head /{_RESTORED}/file /{_CLONE}/file")
         self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv,origin", stage.VOLUME_GROUP)
 
+    def _encrypt(self) -> None:
+        _say("An encrypted claim whose pod may write 1 MiB a second")
+        self._kubectl("create", "secret", "generic", "volume-key", "--from-literal=passphrase=demo")
+        self._create(_ENCRYPTED_CLASS, _claim(_ENCRYPTED, storage_class=_ENCRYPTED),
+                     _pod(_ENCRYPTED, (_ENCRYPTED,)))
+        self._wait_for(f"pod/{_ENCRYPTED}", "condition=Ready")
+        self._in_pod(_ENCRYPTED,
+                     f"(time dd if=/dev/zero of=/{_ENCRYPTED}/file bs=256k count=20 oflag=direct) 2>&1")
+        self._on_node("lsblk", "--output=TYPE,SIZE",
+                      f"/dev/{stage.VOLUME_GROUP}/{Claim(self._bed.plane, _ENCRYPTED).handle()}")
+
     def _remove(self) -> None:
         _say("All of it is deleted, and nothing is left on the node")
-        self._kubectl("delete", "pod", "writer", _READER)
+        self._kubectl("delete", "pod", "writer", _READER, _ENCRYPTED)
         self._kubectl("delete", "volumesnapshot", "before")
         self._kubectl("delete", "persistentvolumeclaim", *_ALL_CLAIMS)
         _until("the volumes are removed", lambda: not self._left())
