@@ -61,7 +61,9 @@ def test_a_throttled_volume_does_not_stall_its_group(host: AttributesHost, optio
     assert host.run("timeout 3 tail --pid=$(pgrep -x sync) -f /dev/null")[0] == 124
     host.ctl("snapshot a s")
     host.ctl("create b 8Mi")
-    host.shell(limited("a", "rbps=max wbps=4096"))
+    device = f"$(findmnt -no MAJ:MIN {MOUNTS}/a | tr -d ' ')"
+    host.shell(f'grep "^{device} rbps=max wbps=4096" {_IO_MAX} && (($(wc -l <{_IO_MAX}) == 1))')
+    assert "IO limits" not in host.ctl("limit a --write-bytes-per-second 8Ki").errors
     host.ctl("limit a --write-bytes-per-second unlimited")
 
 

@@ -24,14 +24,16 @@ Status Throttle::enforce() {
   cgroup::IoMax files{catalog_.io_cgroups};
   Status enforced;
   for (auto& [id, volume] : volumes_) {
-    if (auto written = limit_mapping(files, volume, volume.limits); !written)
-      enforced = std::move(written);
-    if (files.has(volume.device, volume.limits)) continue;
+    const auto mapped = limit_mapping(files, volume, volume.limits);
+    if (!mapped) enforced = std::unexpected(mapped.error());
+    // With limits on both devices, a request would wait twice.
+    const IoLimits limits = mapped.value_or(false) ? IoLimits{} : volume.limits;
+    if (files.has(volume.device, limits)) continue;
     // The number may belong to another device by now.
     ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group_id_, id));
     volume.device = device.value_or(model::DeviceState{});
     if (!device || !device->live_table) continue;
-    if (auto written = files.set(*device, volume.limits); !written) enforced = std::move(written);
+    if (auto written = files.set(*device, limits); !written) enforced = std::move(written);
   }
   if (enforced)
     std::erase_if(volumes_, [](const auto& entry) { return entry.second.limits.is_unlimited(); });
@@ -42,16 +44,18 @@ Status Throttle::lift(const model::LogicalVolume& lv) const {
   if (!volumes_.contains(lv.id) || !lv.is_active()) return {};
   cgroup::IoMax files{catalog_.io_cgroups};
   RETURN_IF_ERROR(files.set(*lv.device, {}));
-  return limit_mapping(files, volumes_.at(lv.id), {});
+  RETURN_IF_ERROR(limit_mapping(files, volumes_.at(lv.id), {}));
+  return {};
 }
 
-Status Throttle::limit_mapping(cgroup::IoMax& files, const Limited& volume,
-                               const IoLimits& limits) const {
-  if (volume.encrypted_name.empty()) return {};
+Result<bool> Throttle::limit_mapping(cgroup::IoMax& files, const Limited& volume,
+                                     const IoLimits& limits) const {
+  if (volume.encrypted_name.empty()) return false;
   ASSIGN_OR_RETURN(const auto mapping,
                    devmapper::Mapping::find(group_name_, volume.encrypted_name));
-  if (!mapping || !mapping->state().live_table) return {};
-  return files.set(mapping->state(), limits);
+  if (!mapping || !mapping->state().live_table) return false;
+  RETURN_IF_ERROR(files.set(mapping->state(), limits));
+  return true;
 }
 
 }  // namespace lvmd::volumes::worker

@@ -42,9 +42,9 @@ class Throttle {
   };
 
   // Older kernels charge the writes of dm-crypt to the root cgroup, so a limit on the LV alone
-  // would have no effect.
-  [[nodiscard]] Status limit_mapping(cgroup::IoMax& files, const Limited& volume,
-                                     const IoLimits& limits) const;
+  // would have no effect. Returns false if the volume has no mapping.
+  [[nodiscard]] Result<bool> limit_mapping(cgroup::IoMax& files, const Limited& volume,
+                                           const IoLimits& limits) const;
 
   const model::ClassCatalog& catalog_;
   std::string group_id_;
