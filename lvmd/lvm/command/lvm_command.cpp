@@ -87,6 +87,11 @@ LvmCommand& LvmCommand::without_dbus_notification() {
   return *this;
 }
 
+LvmCommand& LvmCommand::without_dmeventd() {
+  contacts_dmeventd_ = false;
+  return *this;
+}
+
 LvmCommand& LvmCommand::wiped_by_caller() {
   wipe_options_ = arguments_.size();
   return option("-W", "n").option("-Z", "n").without_udev_sync();

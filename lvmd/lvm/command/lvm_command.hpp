@@ -50,6 +50,10 @@ class LvmCommand {
   // Stops LVM from notifying lvmdbusd(8), which saves a blocking D-Bus call.
   LvmCommand& without_dbus_notification();
 
+  // Leaves dmeventd's monitoring as it is. Only LvmProgram can do that for a single command.
+  LvmCommand& without_dmeventd();
+  [[nodiscard]] bool contacts_dmeventd() const { return contacts_dmeventd_; }
+
   // Makes lvcreate skip zeroing, signature wiping and the wait for udev. The caller must wipe the
   // new LV, which can contain old data. Until then, udev does not scan it (see WithoutUdevScan).
   LvmCommand& wiped_by_caller();
@@ -85,6 +89,7 @@ class LvmCommand {
   std::string last_operand_;
   bool waits_for_udev_ = true;
   bool notifies_dbus_ = true;
+  bool contacts_dmeventd_ = true;
   // The index of the first option that wiped_by_caller() added.
   std::optional<std::size_t> wipe_options_;
   std::vector<std::string> devices_;

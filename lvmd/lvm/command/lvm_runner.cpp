@@ -96,8 +96,11 @@ Result<LvmOutcome> LvmProgram::run(const LvmCommand& command) {
 
   std::vector<std::string> argv = prefix_;
   argv.insert(argv.end(), arguments.begin(), arguments.end());
+  std::vector<std::string> environment = minimal_environment();
+  if (!command.contacts_dmeventd()) environment.emplace_back("LVM_RUN_BY_DMEVENTD=1");  // lvm(8)
   // A signal that stops lvmd must not stop an LVM command.
   ASSIGN_OR_RETURN(auto process, Process::start({.arguments = std::move(argv),
+                                                 .environment = std::move(environment),
                                                  .output = out.get(),
                                                  .errors = err.get(),
                                                  .keep_signal_mask = true}));

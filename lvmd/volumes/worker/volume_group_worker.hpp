@@ -42,7 +42,7 @@ class VolumeGroupWorker {
   struct Setup {
     std::string volume_group;
     model::ClassCatalog catalog;
-    // The command line that runs `lvm` to look up the VG's devices.
+    // The command line that runs `lvm` to look up the VG's devices and to extend pools.
     std::vector<std::string> lvm;
     // The path of `lvm`, for `lvm fullreport`.
     std::string lvm_path;

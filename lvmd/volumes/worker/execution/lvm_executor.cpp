@@ -47,8 +47,8 @@ Status LvmExecutor::run(const lvm::LvmCommand& command, const std::function<void
   if (!lvm::has_dbus_daemon()) complete.without_dbus_notification();
   const auto outcome = [&] {
     const StepDeadline deadline{events_, command.summary()};
-    auto ran = lvm::run_with_retry(lvm_, complete, volume_group_, group_.settings().locking_dir,
-                                   before_retry);
+    auto ran = lvm::run_with_retry(command.contacts_dmeventd() ? lvm_ : program_, complete,
+                                   volume_group_, group_.settings().locking_dir, before_retry);
     // The explanation of the failure depends on settings that may have changed.
     if (!ran || !ran->succeeded()) static_cast<void>(group_.refresh_settings());
     return ran;

@@ -17,10 +17,13 @@ namespace lvmd::volumes::worker {
 class LvmExecutor {
  public:
   // `group` supplies the VG's devices, which are the only ones that a command reads (P-RUN-8).
-  LvmExecutor(std::string volume_group, lvm::LvmRunner& lvm, WorkerEventSink& events,
-              GroupReader& group, UdevScans& scans, UdevBacklog& udev_backlog)
+  // `program` is the command line of lvm(8), for commands that must not contact dmeventd.
+  LvmExecutor(std::string volume_group, lvm::LvmRunner& lvm, std::vector<std::string> program,
+              WorkerEventSink& events, GroupReader& group, UdevScans& scans,
+              UdevBacklog& udev_backlog)
       : volume_group_(std::move(volume_group)),
         lvm_(lvm),
+        program_(std::move(program)),
         events_(events),
         group_(group),
         scans_(scans),
@@ -55,6 +58,7 @@ class LvmExecutor {
 
   std::string volume_group_;
   lvm::LvmRunner& lvm_;
+  lvm::LvmProgram program_;
   WorkerEventSink& events_;
   GroupReader& group_;
   UdevScans& scans_;

@@ -48,7 +48,11 @@ std::vector<std::string> variable_tags(const VolumeSpec& spec) {
 
 // Requests name the usable size [P-CRYPT-1]. A size of 0 has a special meaning, and stays 0.
 model::Bytes with_header(model::Bytes size, std::span<const std::string> tags) {
-  return {size.value == 0 ? 0 : size.value + model::header_size(tags).value};
+  // The mounter marks an incomplete header after the first MiB of the data.
+  constexpr std::uint64_t kSmallestEncrypted = 2U << 20U;
+  const model::Bytes header = model::header_size(tags);
+  if (size.value == 0 || header.value == 0) return size;
+  return {std::max(size.value, kSmallestEncrypted) + header.value};
 }
 
 Intent intent_of(Intent::Kind kind, const model::VolumeGroup& group, const std::string& name,
@@ -244,6 +248,10 @@ Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolT
         "--poolmetadatasize",
         fmt::format("+{}b", model::to_bytes(extension.metadata, group.extent_size).value));
   command.flag("-y").operand(fmt::format("{}/{}", group.name, pool.name));
+  // dmeventd reacts to a filling pool too, and waits for the VG's lock. lvextend would hold that
+  // lock and wait for dmeventd, for 8 s or more, while the writers of a full pool have only a
+  // minute.
+  command.without_dmeventd();
   return {.commands = {std::move(command)},
           .intent = intent_of(Intent::Kind::kResize, group, pool.name, group.find(pool.name), {})};
 }

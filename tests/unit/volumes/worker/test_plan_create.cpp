@@ -367,6 +367,14 @@ TEST_CASE("an encrypted volume has its tags, and 16 MiB for its header [P-CRYPT-
   CHECK(refused.error().code == Code::kResourceExhausted);
 }
 
+TEST_CASE("an encrypted volume has at least 2 MiB for data [P-CRYPT-1]", "[worker]") {
+  auto request = request_for("ssd", 4096);
+  request.mutable_tags = {"lvmd.v1:encryption=luks2"};
+  auto group = sample_group();
+  group.extent_size = {kMiB};
+  CHECK(lines(plan(request, group).value()).front().contains(" -l 18 "));
+}
+
 TEST_CASE("a repeated request must ask for the same format [P-CRYPT-1, P-MKFS-2]", "[worker]") {
   const auto [tag, extents, field] = GENERATE(table<std::string, std::uint64_t, std::string>(
       {{"lvmd.v1:encryption=luks2", 2, "encrypted"},

@@ -101,7 +101,9 @@ TEST_CASE("one command extends the data or the metadata of a pool [P-GROW-1]", "
   const auto commands = [&](double data, double metadata) {
     group.logical_volumes[2].usage =
         model::PoolUsage{.data_percent = data, .metadata_percent = metadata};
-    return lines(lvmd::volumes::worker::plan_pool_extension(group, pool));
+    const auto plan = lvmd::volumes::worker::plan_pool_extension(group, pool);
+    for (const auto& command : plan.commands) CHECK_FALSE(command.contacts_dmeventd());
+    return lines(plan);
   };
   CHECK(commands(69, 69).empty());
   CHECK(commands(70, 10) == std::vector<std::string>{"lvextend -l +10 -y vg0/pool0"});
