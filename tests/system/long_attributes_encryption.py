@@ -106,6 +106,17 @@ def test_an_interrupted_format_is_repeated(host: AttributesHost, place: str) -> 
     assert host.shell(f"cat {MOUNTS}/a/file") == _TEXT
 
 
+def test_a_failed_first_mount_leaves_no_key_in_the_kernel(host: AttributesHost) -> None:
+    """LVM cannot record the file system without its archive. [P-CRYPT-2]"""
+    host.ctl("create a 32Mi --encrypted")
+    host.shell("mount -t tmpfs -o ro none /etc/lvm/archive")
+    refused = host.stage("a")
+    host.shell("umount /etc/lvm/archive")
+    assert "read-only" in refused.message, refused
+    assert host.run(_MAPPINGS)[1] == "0"
+    assert host.stage("a").ok
+
+
 def test_an_interrupted_expansion_is_repeated(host: AttributesHost) -> None:
     """[P-CRYPT-1]"""
     path = host.encrypted("a")

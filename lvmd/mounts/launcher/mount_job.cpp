@@ -116,6 +116,7 @@ Result<internal::MountJob> checked_mount_job(const internal::MountJob& job,
   if (job.has_unmount()) valid = check_unmount(job.unmount(), limits);
   if (job.has_list()) valid = Status{};
   if (job.has_grow()) valid = check_device(job.grow(), volume_groups);
+  if (job.has_close()) valid = check_device(job.close(), volume_groups);
   if (job.has_usage()) valid = check_usage(job.usage(), limits);
   if (job.has_stage()) valid = check_stage(job.stage(), limits);
   if (job.has_publish()) valid = check_publish(job.publish(), limits);

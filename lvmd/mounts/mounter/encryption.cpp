@@ -88,7 +88,11 @@ Status unlock(const internal::VolumeDevice& device, std::string_view passphrase,
   if (mapping && (needs_header || !mapping->state().live_table))
     RETURN_IF_ERROR(remove_mapping(*std::exchange(mapping, std::nullopt), lv.name));
   if (needs_header && (!may_format || lv.read_only)) return never_used(lv);
-  if (needs_header) return format(lv, device, passphrase);
+  if (needs_header) {
+    Status formatted = format(lv, device, passphrase);
+    if (!formatted) static_cast<void>(close_mapping(device.volume_group(), device.name()));
+    return formatted;
+  }
   LuksHeader header{lv};
   RETURN_IF_ERROR(header.load());
   RETURN_IF_ERROR(header.activate(

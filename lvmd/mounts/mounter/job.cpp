@@ -93,6 +93,9 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
     case internal::MountJob::kChangePassphrase:
       reply.mutable_mounts();
       return change_passphrase(job.change_passphrase());
+    case internal::MountJob::kClose:
+      reply.mutable_mounts();
+      return close_mapping(job.close().volume_group(), job.close().name());
     case internal::MountJob::JOB_NOT_SET:
       break;
   }

@@ -60,6 +60,18 @@ void submit_block(const volumes::Backend& backend, MounterClient& mounters,
       });
 }
 
+// kubelet does not unstage a volume that it could not stage, so the key would stay in the kernel.
+void close_and_fail(MounterClient& mounters, const internal::VolumeDevice& device,
+                    const Error& error, const MounterClient::Callback& done) {
+  if (!device.encrypted()) return done(std::unexpected(error));
+  internal::MountJob job;
+  *job.mutable_close() = device;
+  mounters.submit(std::move(job), [error, done](const MountResult& closed) {
+    if (!closed) log::warning(closed.error().message);
+    done(std::unexpected(error));
+  });
+}
+
 void submit_file_system(const volumes::Backend& backend, MounterClient& mounters,
                         const internal::MountJob& job, const internal::VolumeDevice& device,
                         MounterClient::Callback done) {
@@ -73,9 +85,9 @@ void submit_file_system(const volumes::Backend& backend, MounterClient& mounters
         !job.mount().format())
       return done(result);
     record_content(backend, device, {.fs_type = fs_type},
-                   [&mounters, job, result, done](const volumes::ChangeResult& outcome) {
+                   [&mounters, job, device, result, done](const volumes::ChangeResult& outcome) {
                      if (!result->mounts().mounts(0).awaits_record()) return done(result);
-                     if (!outcome) return done(std::unexpected(outcome.error()));
+                     if (!outcome) return close_and_fail(mounters, device, outcome.error(), done);
                      // The first mounter has opened the volume, and a key takes long to derive.
                      internal::MountJob second = job;
                      second.clear_passphrase();
