@@ -9,7 +9,6 @@
 #include <sys/sysmacros.h>
 
 #include <array>
-#include <filesystem>
 #include <string_view>
 
 #include "lib/base/files.hpp"
@@ -45,15 +44,7 @@ std::optional<std::uint64_t> allocated_bytes(dev_t device) {
 // The device that is mounted: the volume, or the dm-crypt device that holds it.
 dev_t top_device(const v1::VolumeStatus& volume) {
   const dev_t own = makedev(volume.dev_major(), volume.dev_minor());
-  if (!volume.encrypted()) return own;
-  std::error_code error;
-  const std::filesystem::directory_iterator holder{
-      fmt::format("/sys/dev/block/{}:{}/holders", volume.dev_major(), volume.dev_minor()), error};
-  if (error || holder == std::filesystem::directory_iterator{}) return own;
-  const std::string number = first_line(holder->path() / "dev");
-  return makedev(
-      volume.dev_major(),
-      parse_number<unsigned>(number.substr(number.find(':') + 1)).value_or(volume.dev_minor()));
+  return volume.encrypted() ? holder_or_self(own) : own;
 }
 
 std::vector<Mount> mounts_in(const Mounts& mounts, const v1::VolumeStatus& volume) {

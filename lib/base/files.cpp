@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <array>
@@ -33,6 +34,18 @@ std::string first_line(const std::filesystem::path& path) {
 }
 
 std::string program_name(pid_t pid) { return first_line(fmt::format("/proc/{}/comm", pid)); }
+
+dev_t holder_or_self(dev_t device) {
+  std::error_code error;
+  const std::filesystem::directory_iterator holder{
+      fmt::format("/sys/dev/block/{}:{}/holders", major(device), minor(device)), error};
+  if (holder == std::filesystem::directory_iterator{}) return device;
+  unsigned high = 0;
+  unsigned low = 0;
+  char colon = 0;
+  return std::ifstream{holder->path() / "dev"} >> high >> colon >> low ? makedev(high, low)
+                                                                       : device;
+}
 
 bool is_same_file(int fd, const std::filesystem::path& path) {
   struct stat open{};

@@ -20,6 +20,9 @@ namespace lvmd {
 // Returns /proc/<pid>/comm (at most 15 characters), or an empty string if there is no such process.
 [[nodiscard]] std::string program_name(pid_t pid);
 
+// Returns the number of a block device that is stacked on `device`, or `device` if there is none.
+[[nodiscard]] dev_t holder_or_self(dev_t device);
+
 // True if `path` refers to the same inode as `fd`.
 [[nodiscard]] bool is_same_file(int fd, const std::filesystem::path& path);
 

@@ -1,9 +1,9 @@
 #include "lvmd/cgroup/io_max.hpp"
 
 #include <fcntl.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <fstream>
 
 #include "lib/base/files.hpp"
@@ -62,15 +62,10 @@ std::string IoMax::problem_of(const model::LogicalVolume& lv) const {
   const IoLimits limits = model::io_limits_of(lv);
   if (limits.is_unlimited() || !lv.is_active() || has(*lv.device, limits)) return {};
   // The limits of an open encrypted volume are on its mapping, which holds the LV.
-  std::error_code error;
-  const std::filesystem::directory_iterator holder{
-      fmt::format("/sys/dev/block/{}/holders", number_of(*lv.device)), error};
-  model::DeviceState mapping;
-  char colon = 0;
-  if (model::format_of(lv.tags).encrypted && holder != std::filesystem::directory_iterator{} &&
-      std::ifstream{holder->path() / "dev"} >> mapping.major >> colon >> mapping.minor &&
-      has(mapping, limits))
-    return {};
+  if (model::format_of(lv.tags).encrypted) {
+    const dev_t mapping = holder_or_self(makedev(lv.device->major, lv.device->minor));
+    if (has({.major = major(mapping), .minor = minor(mapping)}, limits)) return {};
+  }
   if (!files_.empty())
     return "the IO limits of the volume are not in force at present: if this lasts, see lvmd's log";
   return "the host cannot enforce the IO limits of the volume, because none of io-limit-cgroups in "

@@ -50,6 +50,15 @@ def test_a_limit_that_cannot_be_enforced_is_reported(host: AttributesHost) -> No
         assert "io-limit-cgroups" in host.ctl("create a 8Mi --write-iops 10").errors
 
 
+def test_a_reload_moves_the_limits_to_other_cgroups(host: AttributesHost) -> None:
+    """[P-IO-2]"""
+    host.ctl("create a 8Mi --write-iops 10")
+    with host.configured(CLASSES):
+        host.write(CONFIG, CLASSES.replace("limited.slice", "system.slice"))
+        host.shell("systemctl reload lvmd")
+        host.until(f"grep wiops=10 /sys/fs/cgroup/system.slice/io.max && ! grep . {_IO_MAX}")
+
+
 @pytest.mark.parametrize("options", ["", "--encrypted"])
 def test_a_throttled_volume_does_not_stall_its_group(host: AttributesHost, options: str) -> None:
     """The limit would let the dirty data out in more than an hour. [P-IO-3]"""
@@ -78,10 +87,23 @@ def small(host: AttributesHost) -> Iterator[AttributesHost]:
 def test_a_pool_grows_up_to_its_maximum(small: AttributesHost) -> None:
     """[P-GROW-1, P-GROW-2]"""
     small.ctl("create a 1Gi --class growing")
+    since = small.shell("date +@%s.%6N")
     small.shell("dd if=/dev/zero of=/dev/vg/a bs=1M count=256 oflag=direct || "
                 "{ journalctl -n 80 -o short-precise; exit 1; }")
     small.until(f"(($({_POOL_MIB}) == 384))")
     small.until("lvmd health 2>&1 | grep max-size")
+    # An extension that interrupts the monitoring has waited for dmeventd.
+    assert "monitoring thin pool" not in small.shell(f"journalctl --since {since}").lower()
+
+
+def test_the_metadata_of_a_pool_grows(small: AttributesHost) -> None:
+    """Each thin device takes a block of metadata. [P-GROW-1]"""
+    size = "lvs --noheadings --nosuffix --units m -o lv_metadata_size vg/small | cut -d. -f1"
+    before = int(small.shell(size))
+    with small.configured(CLASSES.replace("threshold-percent: 60", "threshold-percent: 25")):
+        # Thin devices with high numbers, which LVM does not know and never uses.
+        small.shell("for n in {9000..9199}; do dmsetup message vg-small-tpool 0 create_thin $n; done")
+        small.until(f"(($({size}) == {2 * before}))")
 
 
 @pytest.mark.parametrize("place", ["worker.begun", "worker.ran"])

@@ -1,5 +1,8 @@
 #include "lvmd/volumes/worker/monitoring/throttle.hpp"
 
+#include <algorithm>
+#include <utility>
+
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
 #include "lvmd/lvm/devmapper/mapping.hpp"
 #include "lvmd/model/ownership.hpp"
@@ -20,6 +23,7 @@ void Throttle::update(const model::VolumeGroup& group) {
 }
 
 Status Throttle::enforce() {
+  leave_former_cgroups();
   if (volumes_.empty()) return {};
   cgroup::IoMax files{catalog_.io_cgroups};
   Status enforced;
@@ -38,6 +42,19 @@ Status Throttle::enforce() {
   if (enforced)
     std::erase_if(volumes_, [](const auto& entry) { return entry.second.limits.is_unlimited(); });
   return enforced;
+}
+
+void Throttle::leave_former_cgroups() {
+  if (cgroups_ == catalog_.io_cgroups) return;
+  std::vector<std::string> former = std::exchange(cgroups_, catalog_.io_cgroups);
+  std::erase_if(former,
+                [this](const auto& path) { return std::ranges::count(cgroups_, path) != 0; });
+  cgroup::IoMax files{former};
+  // An error means that the cgroup or the device is gone, and the limit with it.
+  for (const auto& [id, volume] : volumes_) {
+    static_cast<void>(files.set(volume.device, {}));
+    static_cast<void>(limit_mapping(files, volume, {}));
+  }
 }
 
 Status Throttle::lift(const model::LogicalVolume& lv) const {

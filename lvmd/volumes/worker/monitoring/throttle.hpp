@@ -46,7 +46,12 @@ class Throttle {
   [[nodiscard]] Result<bool> limit_mapping(cgroup::IoMax& files, const Limited& volume,
                                            const IoLimits& limits) const;
 
+  // Removes the limits from the cgroups that a reload has taken out of the configuration.
+  void leave_former_cgroups();
+
   const model::ClassCatalog& catalog_;
+  // The cgroups of the last enforce().
+  std::vector<std::string> cgroups_;
   std::string group_id_;
   std::string group_name_;
   // By the id of the LV.
