@@ -115,6 +115,9 @@ std::string check_modules(Report& report) {
       report.error(fmt::format("the kernel cannot load the module {}", name),
                    "install the modules of the running kernel or boot the installed one, and check "
                    "/etc/modprobe.d");
+  if (!exists("/sys/module/dm_crypt") && !can_load("dm_crypt"))
+    report.warn("the kernel cannot load the module dm_crypt, so encrypted volumes cannot be used",
+                "install the modules of the running kernel, and check /etc/modprobe.d");
   return "dm_mod and dm_thin_pool are available";
 }
 
