@@ -246,15 +246,22 @@ class LvmdClient final : public VolumeService {
 
   Status watch(const CapacityCallback& callback) override {
     // The stream ends when lvmd is replaced, so its features are read once for each stream.
-    std::optional<std::set<std::string>> known;
-    return lvmd_.watch_stream<proto::WatchResponse>(
-        [&](grpc::ClientContext& context) { return groups_->Watch(&context, proto::Empty{}); },
+    std::optional<Result<std::set<std::string>>> known;
+    grpc::ClientContext* call = nullptr;
+    const Status ended = lvmd_.watch_stream<proto::WatchResponse>(
+        [&](grpc::ClientContext& context) {
+          call = &context;
+          return groups_->Watch(&context, proto::Empty{});
+        },
         [&](const proto::WatchResponse& state) {
           if (!known) known = features();
+          // The next message may be hours away, but the caller repeats a failed watch.
+          if (!*known) return call->TryCancel();
           Capacity capacity = to_capacity(state);
-          if (known) capacity.features = *known;
+          capacity.features = **known;
           callback(capacity);
         });
+    return known && !*known ? std::unexpected(known->error()) : ended;
   }
 
   void cancel() override { lvmd_.cancel_all(); }
@@ -270,13 +277,12 @@ class LvmdClient final : public VolumeService {
     return {};
   }
 
-  // Returns nullopt if lvmd does not respond.
-  std::optional<std::set<std::string>> features() {
+  Result<std::set<std::string>> features() {
     const auto node = lvmd_.call(*lvmd_.stub<v1::StatusService>(),
                                  &v1::StatusService::Stub::GetStatus, v1::GetStatusRequest{});
     if (node) return std::set<std::string>{node->features().begin(), node->features().end()};
     if (node.error().code == Code::kUnimplemented) return std::set<std::string>{};
-    return std::nullopt;
+    return std::unexpected(node.error());
   }
 
   // Returns nullopt if lvmd has no OwnerService.
