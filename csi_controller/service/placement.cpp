@@ -84,11 +84,13 @@ Result<std::string> choose_node(const std::optional<std::vector<std::string>>& p
   Status supported;
   std::int64_t most = -1;
   const auto consider = [&](const StorageNode& node) {
+    const auto capacity = capacity_of(node, device_class);
+    if (!capacity) return;
     if (auto has_all = check_features(node, features); !has_all) {
       supported = std::move(has_all);
       return;
     }
-    if (const auto capacity = capacity_of(node, device_class); capacity && *capacity > most) {
+    if (*capacity > most) {
       best = node.name;
       most = *capacity;
     }

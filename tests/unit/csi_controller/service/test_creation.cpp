@@ -291,6 +291,11 @@ TEST_CASE("no object is created for a node that does not advertise a feature [C-
   REQUIRE(code_of(refused) == "RESOURCE_EXHAUSTED");
   CHECK(refused.error().message.contains("n1 does not advertise the feature " + name));
   CHECK(code_of(create_volume(store, clone, long_limit())) == "FAILED_PRECONDITION");
+  VolumeRequest misspelled = request;
+  misspelled.parameters.device_class = "sdd";
+  FakeObjects other;
+  CHECK(
+      create_volume(other, misspelled, long_limit()).error().message.contains("device class sdd"));
   CHECK(store.requests == Requests{"read pvc-1", "read pvc-1"});
   store.known_nodes.put(
       "n2", {.name = "n2", .capacities = {{"00default", 2 * kGi}, {"00feature-" + name, 1}}});
