@@ -55,14 +55,11 @@ Result<LogicalVolume> request_limits(ObjectStore& store, LogicalVolume object,
   }
 }
 
-// The reconciler sets the limits before the condition Resized [R-ATTR-2].
 RequestOutcome modification_outcome(const LogicalVolume& object) {
-  if (object.status.observed_generation < object.generation) return std::nullopt;
+  if (object.status.io_limits == object.spec.io_limits) return Status{};  // [R-ATTR-2]
   // Not a final error, because the reconciler keeps trying.
-  if (object.status.code != 0) return fail(Code::kUnavailable, "{}", object.status.message);
-  const api::Condition* const done =
-      api::find_condition(object.status.conditions, api::kResizedType);
-  if (done != nullptr && done->status == api::kTrue) return Status{};
+  if (object.status.observed_generation >= object.generation && object.status.code != 0)
+    return fail(Code::kUnavailable, "{}", object.status.message);
   return std::nullopt;
 }
 
@@ -173,13 +170,12 @@ Status modify_volume(ObjectStore& store, LogicalVolume object,
   Waiter waiter{store, object.key.name, limit};
   ASSIGN_OR_RETURN(auto current,
                    request_limits(store, std::move(object), mutable_parameters, waiter));
-  while (!current.spec.io_limits.empty()) {
+  for (;;) {
     if (auto outcome = modification_outcome(current)) return *outcome;
     ASSIGN_OR_RETURN(auto report, waiter.next(current));
     if (!report || report->uid != current.uid) return not_found("volume_id", current.uid, "volume");
     current = std::move(*report);
   }
-  return {};
 }
 
 Status remove(ObjectStore& store, const LogicalVolume& object, const CallLimit& limit) {

@@ -82,7 +82,7 @@ struct VolumeSpec {
   // "luks2" or empty [R-ATTR-1].
   std::string encryption{};
   std::string mkfs_option_class{};
-  // As parse_io_limits() reads it. If empty, the reconciler leaves the limits alone [R-ATTR-2].
+  // As parse_io_limits() reads it. Empty means unlimited [R-ATTR-2].
   std::string io_limits{};
   // Only in the directory store.
   std::optional<BackupSpec> backup{};
@@ -97,6 +97,8 @@ struct VolumeStatus {
   std::uint32_t code = 0;
   std::string message{};
   std::optional<Quantity> current_size{};
+  // The value of spec.ioLimits that lvmd last accepted [R-ATTR-2].
+  std::string io_limits{};
   // The generation that the status describes, or 0 if the store has no generations.
   std::int64_t observed_generation = 0;
   // Includes the conditions of other controllers [R-OBJ-25].

@@ -118,6 +118,7 @@ VolumeStatus status_from(const json& object) {
   // A size that cannot be parsed counts as unknown: the next resize returns it.
   if (const auto size = parse_quantity(quantity_member(object, "currentSize")); size)
     status.current_size = *size;
+  status.io_limits = string_member(object, "ioLimits");
   status.observed_generation = integer_member(object, "observedGeneration");
   if (const json& conditions = member(object, "conditions"); conditions.is_array())
     for (const json& condition : conditions) status.conditions.push_back(condition_from(condition));

@@ -56,6 +56,7 @@ Status StatusWriter::write(VolumeStatus status) {
   // An older CRD drops the newer fields. They count as written: writing them again would not change
   // the object [R-KUBE-13].
   object.status.observed_generation = status.observed_generation;
+  object.status.io_limits = std::move(status.io_limits);
   object.status.conditions = std::move(status.conditions);
   object.status.csi = std::move(status.csi);
   return {};

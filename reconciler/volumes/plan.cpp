@@ -35,9 +35,16 @@ Status check_attributes(const VolumeSpec& spec) {
   return {};
 }
 
-// The status does not record the limits, because lvmd runs no LVM command if they are unchanged.
+// Also if the status agrees with the spec, because a crash may have lost a later status. lvmd runs
+// no LVM command for unchanged limits.
 bool needs_limits(const LogicalVolume& desired, const VolumeObserved& observed) {
-  return !desired.spec.io_limits.empty() && !observed.has_limits;
+  return !observed.has_limits &&
+         !(desired.spec.io_limits.empty() && desired.status.io_limits.empty());
+}
+
+VolumeStep write_with_limits(const LogicalVolume& desired, VolumeStatus status) {
+  status.io_limits = desired.spec.io_limits;
+  return write_if_changed(desired, std::move(status));
 }
 
 VolumeStep plan_removal(const LogicalVolume& desired, const VolumeObserved& observed,
@@ -89,9 +96,10 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
   }
   if (!desired.has_metadata || desired.uid.empty()) return AddFinalizer{};  // [R-CREATE-1, R-REC-1]
   if (!observed.size && is_snapshot) return CreateSnapshot{observed.source->volume_id, size};
-  if (!observed.size) return Create{size};                                // [R-CREATE-3]
-  if (needs_limits(desired, observed)) return SetIoLimits{};              // [R-ATTR-2]
-  return WriteStatus{provisioned_status(desired, *observed.size, size)};  // [R-CREATE-4]
+  if (!observed.size) return Create{size};                    // [R-CREATE-3]
+  if (needs_limits(desired, observed)) return SetIoLimits{};  // [R-ATTR-2]
+  return write_with_limits(desired,
+                           provisioned_status(desired, *observed.size, size));  // [R-CREATE-4]
 }
 
 VolumeStep plan_expansion(const LogicalVolume& desired, const VolumeObserved& observed,
@@ -100,10 +108,13 @@ VolumeStep plan_expansion(const LogicalVolume& desired, const VolumeObserved& ob
   if (needs_limits(desired, observed))
     return resolve_class(desired, observed).value_or(SetIoLimits{});
   if (!current || *current < size) {
+    // The limits are in force even if the expansion fails.
+    if (desired.status.io_limits != desired.spec.io_limits)
+      return write_with_limits(desired, desired.status);
     if (auto step = resolve_class(desired, observed)) return std::move(*step);
     return Resize{size};
   }
-  return write_if_changed(desired, provisioned_status(desired, *current, size));
+  return write_with_limits(desired, provisioned_status(desired, *current, size));
 }
 
 // A backed-up snapshot is never expanded or looked up, because its volume is removed [R-ONLINE-5].

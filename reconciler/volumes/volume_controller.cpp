@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "lib/base/io_limits.hpp"
 #include "lib/base/log.hpp"
 #include "reconciler/volumes/event.hpp"
 #include "reconciler/volumes/removal.hpp"
@@ -138,7 +139,8 @@ Status VolumeController::run(const Resize& step) {
 
 template <>
 Status VolumeController::run(const SetIoLimits& /*step*/) {
-  RETURN_IF_ERROR(service_.set_io_limits(name(), object().spec.io_limits));
+  const std::string& limits = object().spec.io_limits;
+  RETURN_IF_ERROR(service_.set_io_limits(name(), limits.empty() ? to_string(IoLimits{}) : limits));
   observed_.has_limits = true;
   return {};
 }

@@ -236,7 +236,7 @@ spec:
                 ioLimits:
                   description: >-
                     Bytes and operations a second, such as rbps=1048576,wbps=1048576,riops=100,wiops=100.
-                    An omitted key is unlimited. To remove all limits, set this field to unlimited.
+                    An omitted key is unlimited.
                   type: string
                   maxLength: 128
                 source:
@@ -283,6 +283,10 @@ spec:
                     - type: integer
                     - type: string
                   pattern: '^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$'
+                ioLimits:
+                  description: The value of spec.ioLimits that the node has stored.
+                  type: string
+                  maxLength: 128
                 snapshot:
                   description: >-
                     The last backup or restore of the volume, or the last deletion of its backup.

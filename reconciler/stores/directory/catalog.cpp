@@ -52,6 +52,12 @@ void apply_record(LogicalVolume& object, const Record& record) {
                                "and cannot move: change it back",
                                object.spec.device_class, record.device_class);
     object.removal_wanted = false;
+  } else if (!object.defect && !object.removal_wanted &&
+             object.spec.encryption != record.encryption) {  // [R-ATTR-1]
+    object.defect = make_error(Code::kFailedPrecondition,
+                               "spec.encryption is \"{}\", but the volume was created with \"{}\": "
+                               "change it back, and copy the data to a new volume",
+                               object.spec.encryption, record.encryption);
   }
   object.spec.device_class = record.device_class;
 }

@@ -136,7 +136,8 @@ class WatchedDirectory final : public DirectoryStore {
     return object_with({.key = volume.key,
                         .uid = std::move(uid),
                         .device_class = volume.spec.device_class,
-                        .restore_from = volume.restore_from});
+                        .restore_from = volume.restore_from,
+                        .encryption = volume.spec.encryption});
   }
 
   // [R-DEL-4, R-REC-3]

@@ -37,6 +37,7 @@ std::string format_record(const Record& record) {
   put(out, "created", record.created);
   put(out, "removing", record.removing);
   if (!record.restore_from.empty()) put(out, "restoreFrom", record.restore_from);
+  if (!record.encryption.empty()) put(out, "encryption", record.encryption);
   out << YAML::EndMap << YAML::Newline;
   return out.c_str();
 }
@@ -50,7 +51,8 @@ Result<Record> parse_record(const Key& key, const std::string& text) {
   Record record{.key = key,
                 .uid = in.text("uid"),
                 .device_class = in.text("deviceClass"),
-                .restore_from = in.text("restoreFrom")};
+                .restore_from = in.text("restoreFrom"),
+                .encryption = in.text("encryption")};
   if (group != to_string(key.group) || name != key.name)
     in.add_error("it belongs to another object, {}/{}", group, name);
   if (!is_uuid(record.uid)) in.add_error("uid \"{}\" is not a UUID", record.uid);

@@ -22,6 +22,8 @@ struct Record {
   bool removing = false;
   // The id of the backup or restic snapshot to restore the volume from, or empty [R-ONLINE-12].
   std::string restore_from{};
+  // The spec.encryption with which the volume is created.
+  std::string encryption{};
 
   friend bool operator==(const Record&, const Record&) = default;
 };

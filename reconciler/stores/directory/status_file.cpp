@@ -160,6 +160,7 @@ std::string format_status(const Key& key, const std::string& uid, const VolumeSt
   put(out, "code", status.code);
   put(out, "message", status.message);
   if (status.current_size) put(out, "currentSize", format_quantity(*status.current_size));
+  if (!status.io_limits.empty()) put(out, "ioLimits", status.io_limits);
   if (!status.conditions.empty()) put_conditions(out, status.conditions);
   if (status.snapshot) {
     out << YAML::Key << "snapshot" << YAML::Value;
@@ -178,6 +179,7 @@ Result<VolumeStatus> parse_status(const std::string& text) {
   VolumeStatus status{.volume_id = in.text("volumeID")};
   status.message = in.text("message");
   status.code = in.value<std::uint32_t>("code", "a number");
+  status.io_limits = in.text("ioLimits");
   if (!in.status()) return std::unexpected(in.status().error());
   if (const YAML::Node size = node["currentSize"]; size && size.IsScalar()) {
     ASSIGN_OR_RETURN(status.current_size, parse_quantity(size.Scalar()));

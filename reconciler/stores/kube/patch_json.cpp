@@ -71,6 +71,8 @@ std::string status_patch(const LogicalVolume& object, const VolumeStatus& status
       {"currentSize", status.current_size ? json(format_quantity(*status.current_size)) : json{}},
       {"observedGeneration", status.observed_generation},
       {"conditions", conditions_of(status)}};
+  if (!status.io_limits.empty() || !object.status.io_limits.empty())
+    fields["ioLimits"] = text_or_null(status.io_limits);
   add_csi(object.status.csi, status.csi, fields);
   // The patch never removes status.snapshot, or overwrites that of another operator [R-ONLINE-13].
   if (status.snapshot && is_written_by_lvmd(*status.snapshot))

@@ -222,11 +222,11 @@ struct LimitedVolume {
     store.known_nodes.put("n1", {.name = "n1", .capacities = {{"00feature-io-limits", 1}}});
     store.reconciler = [](LogicalVolume& object) {
       object.status.observed_generation = object.generation;
+      object.status.io_limits = object.spec.io_limits;
       return true;
     };
     LogicalVolume object = sample_volume();
-    object.spec.io_limits = "riops=100,wiops=200";
-    object.status.conditions.push_back({.type = "Resized", .status = "True"});
+    object.spec.io_limits = object.status.io_limits = "riops=100,wiops=200";
     store.add(object);
   }
 
@@ -252,7 +252,6 @@ TEST_CASE("a modification changes only the limits that it names [C-ATTR-3]", "[c
   CHECK(volume.limits() == "riops=100,wiops=50");
   CHECK(volume.modify("topolvm.io/read-iops", "unlimited"));
   CHECK(volume.limits() == "wiops=50");
-  // With an empty field, the reconciler would leave the last limit in force.
   CHECK(volume.modify("topolvm.io/write-iops", "unlimited"));
   CHECK(volume.limits() == "unlimited");
 }
@@ -292,7 +291,9 @@ TEST_CASE("a modification succeeds only after the node has set the limits [C-ATT
   const Status failed = volume.modify(writes, "50");
   REQUIRE(code_of(failed) == "UNAVAILABLE");
   CHECK(failed.error().message.contains("lvchange failed"));
-  volume.store.change("pvc-1", [](LogicalVolume& object) { object.status.code = 0; });
+  // A failure that remains is that of an expansion.
+  volume.store.change(
+      "pvc-1", [](LogicalVolume& object) { object.status.io_limits = object.spec.io_limits; });
   CHECK(volume.modify(writes, "50"));
 }
 

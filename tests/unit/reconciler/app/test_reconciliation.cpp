@@ -350,3 +350,24 @@ TEST_CASE("changed IO limits reach lvmd, and its refusal reaches the status [R-A
   CHECK(world.store.object.status.observed_generation == world.store.object.generation);
   CHECK(world.condition("Resized").status == "True");
 }
+
+TEST_CASE(
+    "the status has the IO limits although an expansion fails, until the field is removed "
+    "[R-ATTR-2]",
+    "[reconciler][run]") {
+  ObjectWorld world;
+  world.finish();
+  auto& object = world.store.object;
+  const std::string size = std::exchange(object.spec.size, "2Gi");
+  object.spec.io_limits = "wiops=100";
+  world.service.volumes.clear();
+  CHECK(world.reconcile() == ReconcileResult::kRetry);
+  CHECK(object.status.code == 5);
+  CHECK(object.status.io_limits == "wiops=100");
+  object.spec.size = size;
+  object.spec.io_limits.clear();
+  CHECK(world.reconcile() == ReconcileResult::kSettled);
+  CHECK(world.service.calls == Calls{"limit unlimited"});
+  CHECK(world.reconcile() == ReconcileResult::kSettled);
+  CHECK(world.service.calls.empty());
+}

@@ -123,6 +123,31 @@ TEST_CASE("the class is fixed with the record [R-DOC-7]", "[reconciler][director
   CHECK(world.get("data").spec.device_class == "ssd");
 }
 
+TEST_CASE("an existing volume cannot become encrypted [R-ATTR-1]", "[reconciler][directory]") {
+  DirectoryWorld world;
+  world.restart();
+  world.make("data");
+  world.write("data.yaml",
+              "apiVersion: topolvm.io/v1\nkind: LogicalVolume\nmetadata: {name: data}\n"
+              "spec: {size: 1Gi, encryption: luks2}\n");
+  world.restart();
+  REQUIRE(world.get("data").defect);
+  CHECK(world.get("data").defect->code == Code::kFailedPrecondition);
+  CHECK(world.get("data").defect->message.contains("spec.encryption"));
+}
+
+TEST_CASE("the record keeps the encryption of a volume [R-ATTR-1]", "[reconciler][directory]") {
+  DirectoryWorld world;
+  world.write("data.yaml",
+              "apiVersion: topolvm.io/v1\nkind: LogicalVolume\nmetadata: {name: data}\n"
+              "spec: {size: 1Gi, encryption: luks2}\n");
+  world.restart();
+  REQUIRE(world.store().add_finalizer(world.get("data")));
+  world.restart();
+  CHECK(world.get("data").has_finalizer);
+  CHECK_FALSE(world.get("data").defect);
+}
+
 TEST_CASE("the default class is fixed by its name [R-DOC-7, R-CREATE-8]",
           "[reconciler][directory]") {
   DirectoryWorld world;
