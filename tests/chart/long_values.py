@@ -164,3 +164,12 @@ def test_the_schema_names_a_wrong_value(value: str, named: str) -> None:
 def test_only_one_storage_class_is_the_default() -> None:
     with pytest.raises(helm.HelmError, match="can be the default, but these are: a, b"):
         render("--set=storageClasses.a.default=true,storageClasses.b.default=true")
+
+
+@pytest.mark.parametrize("block, name, parameter", [
+    ("encryption-values", "encrypted", "encrypted"), ("limits-values", "limited", "write-iops"),
+    ("mkfs-values", "small-files", "mkfs-option-class")])
+def test_the_classes_of_the_guides(tmp_path: Path, block: str, name: str, parameter: str) -> None:
+    (tmp_path / "values.yaml").write_text(documents.block(block))
+    made = render(f"--values={tmp_path / 'values.yaml'}")
+    assert f"topolvm.io/{parameter}" in made["StorageClass", name]["parameters"]

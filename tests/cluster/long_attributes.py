@@ -21,6 +21,14 @@ _LVMD_YAML = stage.lvmd_yaml() + f"""\
 mkfs-option-classes:
   - {{name: labeled, ext4: [-L, chosen]}}
 """
+_USE_SYSTEMD_DRIVER = """
+sed -i s/cgroupfs/systemd/ /etc/kubernetes/kubelet.yaml
+cat >>/etc/containerd/config.toml <<END
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+  runtime_type = "io.containerd.runc.v2"
+  options = {SystemdCgroup = true}
+END
+"""
 
 
 class Attributes(ClaimCase):
@@ -35,17 +43,8 @@ class Attributes(ClaimCase):
     def storage_class(self, parameters: dict[str, str], key: str = "", suffix: str = "") -> str:
         """With a `key`, the class is encrypted. The class and its Secret are named after the case."""
         name = self.name + suffix
-        given = {f"{DRIVER}/{parameter}": value
-                 for parameter, value in {"device-class": "thin", **parameters}.items()}
-        if key:
-            self.create({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name},
-                         "stringData": {"passphrase": key}})
-            given |= {f"{DRIVER}/encrypted": "true",
-                      "csi.storage.k8s.io/node-stage-secret-name": name,
-                      "csi.storage.k8s.io/node-stage-secret-namespace": "default"}
-        self.create({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass",
-                     "metadata": {"name": name}, "provisioner": DRIVER, "parameters": given,
-                     "allowVolumeExpansion": True, "volumeBindingMode": "WaitForFirstConsumer"})
+        for each in objects.storage_class(name, {"device-class": "thin", **parameters}, key):
+            self.create(each)
         return name
 
     def refused(self, claim: Claim, words: str) -> None:
@@ -139,3 +138,31 @@ class Attributes(ClaimCase):
         self.make_claim(self.storage_class({"device-class": "growing"}), "256Mi")
         self.start_pod("sleep infinity")
         self.in_pod(f"dd if=/dev/zero of={PATH}/file bs=1M count=128 conv=fsync")
+
+    def test_limits_return_after_a_reboot_into_the_systemd_cgroup_driver(self) -> None:
+        """The later cases keep this driver. [P-CRYPT-2, P-IO-2]"""
+        claim = self.make_claim(self.storage_class({"write-iops": "300"}, _KEY), "64Mi")
+        boot = "/proc/sys/kernel/random/boot_id"
+        pod = objects.pod(self.name, f"cat {boot} >>{PATH}/boots && sync && sleep infinity",
+                          {PATH: claim.name})
+        pod["spec"]["restartPolicy"] = "Always"
+        target = claim.pod_target(self.run_pod(pod))
+        node = self.stage.node
+
+        def wait_until_limited(boots: int, cgroup: str) -> None:
+            self.eventually("the pod has written",
+                            lambda: node.run(f"wc -l <{target}/boots")[1] == str(boots),
+                            self.shown(claim))
+            self.assertIn(f"0::/{cgroup}/", node.shell("cat /proc/$(pgrep -nx sleep)/cgroup"))
+            number = node.shell(f"findmnt -no MAJ:MIN {target}").strip()
+            read = f"cat /sys/fs/cgroup/{cgroup}/io.max"
+            self.eventually("the mapping has the limit",
+                            lambda: node.run(read)[1] == f"{number} rbps=max wbps=max riops=max wiops=300",
+                            lambda: node.run(read)[1])
+
+        wait_until_limited(1, "kubepods")
+        node.shell(_USE_SYSTEMD_DRIVER)
+        self.stage.cut_power()
+        wait_until_limited(2, "kubepods.slice")
+        node.shell("systemctl daemon-reload")
+        wait_until_limited(2, "kubepods.slice")

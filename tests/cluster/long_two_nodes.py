@@ -14,6 +14,7 @@ from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import THICK, THIN
 from tools.testbed.cluster.objects import PATH
+from tools.testbed.cluster.stage import VOLUME_GROUP
 
 from .claim_case import MIB, SIZE
 from .two_nodes_case import CHECK, WRITE, TwoNodesCase
@@ -84,6 +85,31 @@ class OtherNode(TwoNodesCase):
         self.assert_has(restored.name, sums)
         self.assert_is_on(restored, self.second)
         self.assertEqual(self.restore_of(restored)["phase"], "Succeeded")
+
+    def test_an_encrypted_claim_is_restored_on_the_other_node(self) -> None:
+        """Into a larger thick volume. [C-ATTR-1, P-CRYPT-6]"""
+        for name in ("thin", "thick"):
+            for each in objects.storage_class(f"{self.name}-{name}", {"device-class": name}, "key"):
+                self.create(each)
+        source = self.make_claim(f"{self.name}-thin", "32Mi")
+        self.cordon(self.second)
+        self.start(source, WRITE)
+        self.wait_for_pod(source.name)
+        sums = self.write(source.name)
+        self.create(objects.snapshot(self.name, source.name, STORED))
+        self.wait_for_snapshot(self.name)
+
+        self.uncordon(self.second)
+        self.cordon(self.first)
+        restored = self.make_claim(f"{self.name}-thick", "96Mi", "-restored",
+                                   objects.of_snapshot(self.name))
+        self.start(restored, CHECK)
+        self.wait_for_pod(restored.name)
+        self.assert_has(restored.name, sums)
+        self.assert_is_on(restored, self.second)
+        self.assertGreater(int(self.in_pod(f"df -Pm {PATH} | tail -1", restored.name).split()[1]), 70)
+        self.assertEqual(self.second.node.shell(
+            f"blkid -p -s TYPE -o value /dev/{VOLUME_GROUP}/{restored.handle()}"), "crypto_LUKS")
 
     def test_kubelet_asks_for_a_volume_before_its_restore_has_begun(self) -> None:
         """The reconciler may not read PersistentVolumes, so it cannot begin. [P-CSI-12,

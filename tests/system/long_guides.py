@@ -141,3 +141,27 @@ def test_the_free_space_is_erased(host: Host) -> None:
     host.shell(search)
     host.follow("erase-free-space")
     assert host.vm.run(search, timeout=_SLOW_SECONDS).exit_code == 1
+
+
+def test_encryption_limits_growth_and_mkfs_options(host: Host) -> None:
+    host.shell(documents.block("lvmctl-setup") + "echo one >/root/passphrase; echo two >/root/new-passphrase")
+    host.variables = "cd /root\n"
+    host.follow("encryption-create")
+    host.shell("echo hello >/run/lvmd/mounts/data/file")
+    host.follow("encryption-passphrase")
+    host.shell("lvmctl unmount data; mv new-passphrase passphrase")
+    host.follow("encryption-by-hand")
+    assert host.shell("cat /mnt/file; umount /mnt; cryptsetup close plain") == "hello"
+    host.shell("lvmctl remove data")
+
+    assert "wiops=500" in host.follow("limits-create")
+    host.shell("lvmctl remove data")
+
+    config = "device-classes:\n" + documents.block("growing-class")
+    host.vm.write_file("/etc/topolvm/lvmd.yaml", config.encode())
+    host.follow("growing-reload")
+    config += "- {name: thick, volume-group: lvmd, default: true, spare-gb: 0}\n"
+    host.vm.write_file("/etc/topolvm/lvmd.yaml", (config + documents.block("mkfs-classes")).encode())
+    host.follow("mkfs-reload")
+    host.follow("mkfs-create")
+    assert int(host.shell("stat -fc %c /run/lvmd/mounts/data")) == _GIB // 4096

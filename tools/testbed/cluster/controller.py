@@ -24,7 +24,8 @@ _OF_A_POD = ("--leader-election", "--listen-address")
 _FLAGS = {
     _OURS: ("--log-level=debug",),
     "csi-attacher": ("--reconcile-sync=5s", "--v=4"),
-    "csi-provisioner": ("--capacity-poll-interval=5s", "--v=4"),
+    # Only the sweep releases the snapshot of a claim that was deleted without a volume.
+    "csi-provisioner": ("--capacity-poll-interval=5s", "--snapshot-orphan-sweep-interval=15s", "--v=4"),
     "csi-resizer": ("--v=4",),
     "csi-snapshotter": ("--v=4",),
     "snapshot-controller": ("--v=4",),

@@ -66,6 +66,22 @@ def claim(name: str, storage_class: str, size: str, mode: str = "Filesystem",
             "spec": spec}
 
 
+def storage_class(name: str, parameters: Mapping[str, str], key: str = "") -> list[dict[str, Any]]:
+    """A StorageClass with these parameters, which have no prefix. With a `key`, the class is
+    encrypted, and a Secret of the same name precedes it."""
+    given = {f"{DRIVER}/{parameter}": value for parameter, value in parameters.items()}
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name},
+              "stringData": {"passphrase": key}}
+    if key:
+        given |= {f"{DRIVER}/encrypted": "true",
+                  "csi.storage.k8s.io/node-stage-secret-name": name,
+                  "csi.storage.k8s.io/node-stage-secret-namespace": "default"}
+    made = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name},
+            "provisioner": DRIVER, "parameters": given, "allowVolumeExpansion": True,
+            "volumeBindingMode": "WaitForFirstConsumer"}
+    return [secret, made] if key else [made]
+
+
 def of_snapshot(name: str) -> dict[str, str]:
     return {"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": name}
 
