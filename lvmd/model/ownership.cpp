@@ -9,6 +9,7 @@
 
 #include "lib/base/features.hpp"
 #include "lib/base/parse_number.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
 
@@ -176,6 +177,8 @@ std::string io_limits_tag(const IoLimits& limits) {
 }
 
 IoLimits io_limits_of(const LogicalVolume& lv) {
+  // The erasures of a group run one after the other, so a limit would delay all of them.
+  if (erasure_of(lv)) return {};
   return parse_io_limits("tag", find_value(lv.tags, kIo).value_or(""), kIoSeparator)
       .value_or(IoLimits{});
 }

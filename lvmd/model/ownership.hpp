@@ -117,7 +117,8 @@ struct Format {
 
 inline constexpr std::string_view kIoLimitsKey = "io";
 
-// Convert to and from the tag io= [P-IO-1]. A tag that cannot be parsed limits nothing.
+// Convert to and from the tag io= [P-IO-1]. A tag that cannot be parsed limits nothing, and
+// neither does that of a removed volume.
 [[nodiscard]] std::string io_limits_tag(const IoLimits& limits);
 [[nodiscard]] IoLimits io_limits_of(const LogicalVolume& lv);
 

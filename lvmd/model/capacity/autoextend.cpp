@@ -22,12 +22,12 @@ Extents affordable(const VolumeGroup& group, const LogicalVolume& part, Bytes wa
   return {rows * layout.stripes};
 }
 
-Bytes wanted_increase(const LogicalVolume& pool, const Autoextend& settings) {
+Bytes wanted_increase(const LogicalVolume& pool, const Autoextend& settings, double data_percent) {
   const std::uint64_t step = settings.step.value != 0
                                  ? settings.step.value
                                  : pool.size.value / 100 * settings.step_percent;
   // After a step that leaves the usage above the threshold, another would follow at once.
-  const double excess = pool.usage->data_percent / settings.threshold_percent - 1;
+  const double excess = data_percent / settings.threshold_percent - 1;
   return {
       std::max(step, static_cast<std::uint64_t>(excess * static_cast<double>(pool.size.value)))};
 }
@@ -39,7 +39,8 @@ double metadata_threshold(const Autoextend& settings) {
   return std::max(settings.threshold_percent, 25.0);
 }
 
-PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target) {
+PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target,
+                             Bytes expected) {
   const LogicalVolume* const pool = group.find(target.name);
   const LogicalVolume* const data = group.find(target.name + "_tdata");
   const LogicalVolume* const metadata = group.find(target.name + "_tmeta");
@@ -60,10 +61,13 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
         "volume group (lvmctl setup --disk), or remove snapshots and volumes",
         name);
   }
-  if (pool->usage->data_percent < settings.threshold_percent) return extension;
+  const double data_percent = pool->usage->data_percent + 100 *
+                                                              static_cast<double>(expected.value) /
+                                                              static_cast<double>(pool->size.value);
+  if (data_percent < settings.threshold_percent) return extension;
   const Bytes limit =
       settings.max_size.value == 0 ? group.size() : minus_floor_zero(settings.max_size, pool->size);
-  extension.data = affordable(group, *data, wanted_increase(*pool, settings), limit,
+  extension.data = affordable(group, *data, wanted_increase(*pool, settings, data_percent), limit,
                               minus_floor_zero(group.free(), settings.reserve));
   if (extension.data.value != 0) return extension;
   const bool is_at_maximum = limit.value < group.extent_size.value * layout_of(*data).stripes;
@@ -73,6 +77,15 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
                     : "the volume group has no space beyond autoextend.reserve: add a disk (lvmctl "
                       "setup --disk)");
   return extension;
+}
+
+Bytes expected_at_freeze(const VolumeGroup& group, std::string_view pool, Bytes dirty,
+                         Bytes dirty_limit) {
+  constexpr std::uint64_t kSafetyFactor = 4;
+  std::uint64_t volumes = 0;
+  for (const LogicalVolume& lv : group.logical_volumes)
+    if (lv.pool == pool && lv.writable && lv.is_active()) volumes += lv.size.value;
+  return {std::min({kSafetyFactor * dirty.value, dirty_limit.value, volumes})};
 }
 
 std::vector<const ThinPoolTarget*> autoextended_pools(const ClassCatalog& catalog,

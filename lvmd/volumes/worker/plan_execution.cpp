@@ -27,10 +27,6 @@ namespace {
 // After this time, the health check names the flush before a snapshot.
 constexpr std::chrono::seconds kFlushTimeout{60};
 
-}  // namespace
-
-namespace {
-
 constexpr int kLockAttempts = 100;
 constexpr std::chrono::milliseconds kLockPause{50};
 
@@ -131,14 +127,14 @@ Status VolumeGroupWorker::sync_device_size(const std::string& volume, model::VgS
 }
 
 Status VolumeGroupWorker::commit(const Plan& plan, model::VgState& state) {
-  if (plan.only_if_blank) {
-    const auto probing = executor_.report_step("blkid", plan.intent.volume, kProbeTimeout);
-    RETURN_IF_ERROR(check_blank(*state.group->find(plan.intent.volume)));
-  }
   // After a kill, the next worker would not know of limits whose tag is gone.
   if (const auto* const lv = state.group->find(plan.intent.volume);
       lv != nullptr && !plan.commands.empty())
     monitor_.lift_limits(*lv);
+  if (plan.only_if_blank) {
+    const auto probing = executor_.report_step("blkid", plan.intent.volume, kProbeTimeout);
+    RETURN_IF_ERROR(check_blank(*state.group->find(plan.intent.volume)));
+  }
   failpoint("worker.marking");
   Status done;
   for (const lvm::LvmCommand& command : plan.commands)

@@ -43,7 +43,8 @@ class Monitor {
   void lift_limits(const model::LogicalVolume& lv);
 
   // Lifts the limits of a snapshot's source and flushes `device`, which is its own or its mapping.
-  // Extends pools meanwhile, because the flush may fill one. Updates `state` if it does.
+  // Extends pools meanwhile, because the flush may fill one, and then for the freeze [P-GROW-4].
+  // Updates `state` if it does.
   [[nodiscard]] Status flush(const model::LogicalVolume& source, const model::DeviceState& device,
                              model::VgState& state);
 
@@ -59,7 +60,10 @@ class Monitor {
   void enforce_limits();
   [[nodiscard]] bool extend_pools();
   [[nodiscard]] bool has_reached_threshold(const model::ThinPoolTarget& target, Pool& pool);
-  [[nodiscard]] bool extend(const model::ThinPoolTarget& target, Pool& pool);
+  [[nodiscard]] bool prepare_freeze(const model::VolumeGroup& group, const std::string& pool,
+                                    model::Bytes dirty);
+  [[nodiscard]] bool extend(const model::ThinPoolTarget& target, Pool& pool,
+                            model::Bytes expected = {});
 
   const model::ClassCatalog& catalog_;
   GroupReader& group_;

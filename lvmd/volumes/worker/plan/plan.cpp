@@ -237,8 +237,9 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
   return checked(std::move(plan));
 }
 
-Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolTarget& pool) {
-  const model::PoolExtension extension = model::next_extension(group, pool);
+Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolTarget& pool,
+                         model::Bytes expected) {
+  const model::PoolExtension extension = model::next_extension(group, pool, expected);
   if (extension.metadata.value == 0 && extension.data.value == 0) return {};
   lvm::LvmCommand command{"lvextend"};
   if (extension.data.value != 0)

@@ -98,7 +98,8 @@ struct TagsRequest {
                                        const ResizeRequest& request);
 // Plans the next extension of a thin pool [P-GROW-1]. The plan is empty if there is none.
 [[nodiscard]] Plan plan_pool_extension(const model::VolumeGroup& group,
-                                       const model::ThinPoolTarget& pool);
+                                       const model::ThinPoolTarget& pool,
+                                       model::Bytes expected = {});
 
 // Plans a removal (P-REMOVE). The worker checks later that the volume is not in use [P-REMOVE-3].
 [[nodiscard]] Result<Plan> plan_remove(const model::VolumeGroup& group,
