@@ -150,9 +150,10 @@ void Daemon::explain(Error& error) const {
   if (const auto available = parse_number<std::uint64_t>(value(key::kAvailable));
       available && error.reason == reason::kNotEnoughSpace)
     error.message = fmt::format(
-        "class {} has only {} available: remove volumes, or add space with `lvmctl setup --disk` "
+        "{} has only {} available: remove volumes, or add space with `lvmctl setup --disk` "
         "and, for a thin pool, `lvextend`",
-        value(key::kDeviceClass), format_size(*available));
+        value(key::kDeviceClass).empty() ? "the class" : "class " + value(key::kDeviceClass),
+        format_size(*available));
   if (error.reason == reason::kMountDiffers)
     error.message = "the volume is mounted there with other options: unmount it first";
   if (error.reason == reason::kMountBusy && value(key::kHolder).starts_with("lvmctl"))

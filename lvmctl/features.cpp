@@ -62,7 +62,9 @@ Result<std::string> read_passphrase(std::string_view option, const std::string& 
     const UniqueFd fd{file == "-" ? ::dup(STDIN_FILENO)
                                   : ::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
     if (!fd) return fail(Code::kInvalidArgument, "{} {}", option, errno_error(errno, file).message);
-    return read_all(fd.get(), file);
+    // The file can be endless, like /dev/urandom. lvmd refuses more than 8 KiB.
+    constexpr std::size_t kMostBytes = 64U << 10U;
+    return read_all(fd.get(), file, kMostBytes);
   }
   if (::isatty(STDIN_FILENO) == 0)
     return fail(Code::kInvalidArgument,

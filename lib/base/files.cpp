@@ -54,16 +54,17 @@ bool is_same_file(int fd, const std::filesystem::path& path) {
          open.st_dev == named.st_dev && open.st_ino == named.st_ino;
 }
 
-Result<std::string> read_all(int fd, std::string_view what) {
+Result<std::string> read_all(int fd, std::string_view what, std::size_t enough) {
   std::string bytes;
   std::array<char, 16384> buffer{};
-  for (;;) {
+  while (bytes.size() < enough) {
     const ssize_t count = ::read(fd, buffer.data(), buffer.size());
     if (count < 0 && errno == EINTR) continue;
     if (count < 0) return fail_errno(errno, what);
     if (count == 0) return bytes;
     bytes.append(buffer.data(), static_cast<std::size_t>(count));
   }
+  return bytes;
 }
 
 Result<std::string> read_at(int fd, std::uint64_t offset, std::size_t count,

@@ -26,8 +26,9 @@ namespace lvmd {
 // True if `path` refers to the same inode as `fd`.
 [[nodiscard]] bool is_same_file(int fd, const std::filesystem::path& path);
 
-// Reads from the current position to the end of the file.
-[[nodiscard]] Result<std::string> read_all(int fd, std::string_view what);
+// Reads from the current position to the end of the file, or until it has at least `enough` bytes.
+[[nodiscard]] Result<std::string> read_all(int fd, std::string_view what,
+                                           std::size_t enough = std::string::npos);
 
 // Reads `count` bytes at `offset`, fewer only at the end of the file.
 [[nodiscard]] Result<std::string> read_at(int fd, std::uint64_t offset, std::size_t count,

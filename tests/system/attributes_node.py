@@ -29,6 +29,7 @@ device-classes:
 mkfs-option-classes:
   - {{name: labeled, ext4: [-L, chosen], xfs: [-L, chosen], btrfs: [-L, chosen]}}
   - {{name: broken, ext4: [-O, no-such-feature]}}
+  - {{name: trial, ext4: [-n]}}
 mount-roots: [{MOUNTS}]
 transfers: {{local-roots: [{REPOSITORIES}], cpu-percent: 200}}
 io-limit-cgroups: [/sys/fs/cgroup/limited.slice]

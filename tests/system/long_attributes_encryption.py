@@ -14,6 +14,21 @@ from .lvmctl_host import FAILED, MIB, MOUNTS, USAGE, repository
 
 _TEXT = "plaintext-Jd8Kp3Wz6s"
 _MAPPINGS = "dmsetup ls --target crypt | grep -c crypt"
+# Changes the JSON in both copies of the header, and corrects their checksums.
+_FORGE = """
+import hashlib, json
+with open("/dev/vg/a", "r+b") as volume:
+    for offset in (0, 16384):
+        volume.seek(offset)
+        binary, metadata = volume.read(4096), json.loads(volume.read(12288).rstrip(bytes(1)))
+        digests, segments = metadata["digests"], metadata["segments"]
+        {change}
+        header = bytearray(binary + json.dumps(metadata).encode().ljust(12288, bytes(1)))
+        header[448:512] = bytes(64)
+        header[448:480] = hashlib.sha256(header).digest()
+        volume.seek(offset)
+        volume.write(header)
+"""
 
 
 @pytest.mark.parametrize("fs_type", ["ext4", "xfs", "btrfs"])
@@ -91,6 +106,28 @@ def test_a_damaged_or_hostile_header_is_neither_formatted_nor_mounted(host: Attr
     assert refused.code == "FAILED_PRECONDITION", refused
     assert host.digest("a") == before
     assert host.run(_MAPPINGS)[1] == "0"
+
+
+@pytest.mark.parametrize("change", [
+    'digests["0"]["digest"] = ""', 'digests["0"]["digest"] = "AA=="',
+    'segments["0"]["sector_size"] = 512'])
+def test_a_forged_header_is_refused(host: AttributesHost, change: str) -> None:
+    """[P-CRYPT-3, P-CRYPT-4]"""
+    host.encrypted("a")
+    host.ctl("unmount a")
+    host.write("/root/forge.py", _FORGE.format(change=change))
+    host.shell("python3 /root/forge.py && sync")
+    host.refuses("mount a --key-file /root/other", FAILED, "lvmd did not write the LUKS2 header")
+    assert host.run(_MAPPINGS)[1] == "0"
+
+
+def test_an_error_says_how_to_reach_the_file_system(host: AttributesHost) -> None:
+    """[P-CRYPT-2]"""
+    host.encrypted("a")
+    host.ctl("unmount a")
+    host.shell("dd if=/dev/zero of=/dev/vg/a bs=1M seek=16 count=1 conv=fsync")
+    host.refuses("mount a --key-file /root/key", FAILED, "cryptsetup open /dev/vg/a vg-a-lvmdcrypt")
+    host.refuses("mount a --key-file /dev/zero", USAGE, "8192")
 
 
 @pytest.mark.parametrize("place", ["mounter.marked", "mounter.header", "mounter.mapped"])
@@ -173,8 +210,10 @@ def test_sixteen_volumes_are_staged_at_once_in_256_mib(host: AttributesHost) -> 
     calls = ""
     for number in range(16):
         host.shell(f"lvmctl create v{number} 8Mi --encrypted")
-        calls += (f"grpcurl -plaintext -d {shlex.quote(json.dumps(host.staging(f'v{number}')))} "
-                  "unix:///var/lib/kubelet/plugins/topolvm.io/csi.sock csi.v1.Node/NodeStageVolume & ")
+        # Like kubelet, repeat a call that was UNAVAILABLE (exit status 78).
+        calls += (f"while grpcurl -plaintext -d {shlex.quote(json.dumps(host.staging(f'v{number}')))} "
+                  "unix:///var/lib/kubelet/plugins/topolvm.io/csi.sock csi.v1.Node/NodeStageVolume; "
+                  "(($? == 78)); do sleep 5; done & ")
     anonymous = "cat /sys/fs/cgroup/system.slice/{lvmd*,system-lvmd*}/memory.stat 2>/dev/null | grep '^anon '"
     peak = host.shell(
         f"({calls} wait) >/root/staged 2>&1 & while kill -0 $! 2>/dev/null; do {anonymous} | "

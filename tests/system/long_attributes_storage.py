@@ -35,6 +35,10 @@ def test_limits_survive_expansion_restart_and_activation(host: AttributesHost) -
                "lvcreate -qy -L 4M -n b vg; lvchange -ay vg/a; "
                "systemctl start lvmd.socket lvmd-ro.socket lvmd-csi.socket lvmd.service")
     host.until(kept)
+    # The worker has lifted the limits for the change.
+    host.kill_at("worker.marking", "timeout 30 lvmctl limit a --read-iops 60")
+    host.until(limited("a", "rbps=max wbps=1048576 riops=[56]0 wiops=max"))
+    host.await_health()
     remove = "limit a --read-iops unlimited --write-bytes-per-second unlimited"
     host.kill_at("worker.marked", f"timeout 30 lvmctl {remove}")
     host.await_health()
@@ -48,6 +52,15 @@ def test_a_limit_that_cannot_be_enforced_is_reported(host: AttributesHost) -> No
     """[P-IO-4]"""
     with host.configured(CLASSES.replace("limited.slice", "missing.slice")):
         assert "io-limit-cgroups" in host.ctl("create a 8Mi --write-iops 10").errors
+
+
+def test_the_erasure_of_a_volume_is_not_limited(host: AttributesHost) -> None:
+    """At its limit, the erasure would take hours. [P-IO-3]"""
+    with host.configured(CLASSES.replace("limited.slice", "system.slice")
+                         .replace("spare-gb: 0", "spare-gb: 0, erase: zero")):
+        host.ctl("create a 64Mi --write-bytes-per-second 4Ki")
+        host.ctl("remove a --yes")
+        host.until("(($(lvs --noheadings vg | wc -l) == 2))")
 
 
 def test_a_reload_moves_the_limits_to_other_cgroups(host: AttributesHost) -> None:
@@ -96,13 +109,27 @@ def test_a_pool_grows_up_to_its_maximum(small: AttributesHost) -> None:
     assert "monitoring thin pool" not in small.shell(f"journalctl --since {since}").lower()
 
 
+@pytest.mark.parametrize("options", ["", "--encrypted"])
+def test_snapshots_do_not_keep_a_pool_from_growing(small: AttributesHost, options: str) -> None:
+    """The writer fills the page cache while the snapshots freeze its file system. [P-GROW-4]"""
+    with small.configured(CLASSES.replace("threshold-percent: 60, step: 32Mi, max-size: 384Mi", "")):
+        small.ctl(f"create a 2Gi --class growing {options}")
+        small.ctl(f"mount a --format ext4 {'--key-file /root/key' if options else ''}")
+        small.shell(f"set -e; (for n in $(seq 16); do dd if=/dev/zero of={MOUNTS}/a/$n bs=1M count=32; "
+                    f"sleep 0.5; done; sync -f {MOUNTS}/a) & "
+                    "sleep 2; lvmctl snapshot a s; lvmctl snapshot a t; wait $!")
+        assert "error IO" not in small.shell("dmesg")
+        small.ctl("unmount a")
+
+
 def test_the_metadata_of_a_pool_grows(small: AttributesHost) -> None:
     """Each thin device takes a block of metadata. [P-GROW-1]"""
     size = "lvs --noheadings --nosuffix --units m -o lv_metadata_size vg/small | cut -d. -f1"
     before = int(small.shell(size))
+    small.ctl("create a 8Mi --class growing")
     with small.configured(CLASSES.replace("threshold-percent: 60", "threshold-percent: 25")):
         # Thin devices with high numbers, which LVM does not know and never uses.
-        small.shell("for n in {9000..9199}; do dmsetup message vg-small-tpool 0 create_thin $n; done")
+        small.shell("set -e; for n in {9000..9199}; do dmsetup message vg-small-tpool 0 create_thin $n; done")
         small.until(f"(($({size}) == {2 * before}))")
 
 
@@ -135,6 +162,16 @@ def test_mkfs_gets_the_options_of_the_class(host: AttributesHost, fs_type: str) 
     assert host.shell("blkid -p -s LABEL -o value /dev/vg/a") == "chosen"
 
 
+@pytest.mark.parametrize("place", ["mounter.blank", "mounter.made"])
+def test_the_options_apply_although_the_mounter_is_killed(host: AttributesHost, place: str) -> None:
+    """On an encrypted volume, whose mapping the killed mounter leaves. [P-MKFS-1, P-CRYPT-2]"""
+    host.ctl("create a 32Mi --encrypted --mkfs-option-class labeled")
+    mount = "mount a --format ext4 --key-file /root/key"
+    host.kill_at(place, f"lvmctl {mount}")
+    host.ctl(mount)
+    assert host.shell(f"blkid -p -s LABEL -o value $(findmnt -nvo SOURCE {MOUNTS}/a)") == "chosen"
+
+
 def test_a_restore_uses_the_options(host: AttributesHost) -> None:
     """[P-MKFS-2]"""
     written = host.fill("a")
@@ -150,3 +187,6 @@ def test_bad_mkfs_options_are_errors(host: AttributesHost) -> None:
     assert host.volumes() == set()
     host.ctl("create a 8Mi --mkfs-option-class broken")
     assert "no-such-feature" in host.ctl("mount a --format ext4", FAILED).errors
+    host.ctl("create b 8Mi --mkfs-option-class trial")
+    host.refuses("mount b --format ext4", FAILED, "written no file system")
+    assert "fs=" not in host.shell("lvs -o lv_tags vg/b")

@@ -129,6 +129,15 @@ Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& s
   failpoint("mounter.blank");
   RETURN_IF_ERROR(filesystem::make_filesystem(volume.path, spec.format_as, std::nullopt, options));
   failpoint("mounter.made");
+  // An option can make mkfs a trial run, and the volume must not be recorded as formatted then.
+  if (!options.empty()) {
+    ASSIGN_OR_RETURN(const auto made, content(volume, spec.format_as));
+    if (made.fs_type.empty())
+      return fail(Code::kFailedPrecondition,
+                  "mkfs has written no file system to volume {}: correct its mkfs option class in "
+                  "lvmd.yaml",
+                  volume.name);
+  }
   return Content{.fs_type = spec.format_as, .is_new = true};
 }
 

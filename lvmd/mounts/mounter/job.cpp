@@ -7,6 +7,7 @@
 #include "lib/base/log.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/kubelet.hpp"
+#include "lvmd/model/names.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/encryption.hpp"
 #include "lvmd/mounts/mounter/expansion.hpp"
@@ -52,10 +53,15 @@ Result<internal::Mounts> unlocked(const internal::VolumeDevice& device,
   if (!passphrase.empty()) RETURN_IF_ERROR(unlock(device, passphrase, may_format));
   const Status expanded = expand_mapping(device);
   auto used = expanded ? use() : Result<internal::Mounts>{std::unexpected(expanded.error())};
+  if (used) return used;
   // kubelet does not unstage a volume that it could not stage.
-  if (!used)
-    if (const Status closed = close_mapping(device.volume_group(), device.name()); !closed)
-      log::warning(closed.error().message);
+  if (const Status closed = close_mapping(device.volume_group(), device.name()); !closed)
+    log::warning(closed.error().message);
+  if (const std::string mapping = model::mapping_name(device.volume_group(), device.name());
+      used.error().message.contains(mapping))
+    used.error().message += fmt::format(
+        ". To create that device, run `cryptsetup open /dev/{}/{} {}`, and close it afterwards",
+        device.volume_group(), device.name(), mapping);
   return used;
 }
 

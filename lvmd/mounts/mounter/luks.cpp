@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <fstream>
 #include <system_error>
 
@@ -15,6 +16,8 @@ namespace {
 
 constexpr std::uint64_t kHeaderSectors = feature::kLuksHeaderBytes / 512;
 constexpr std::size_t kKeyBytes = 64;
+// Every disk supports this size, so a backup can be restored on any node.
+constexpr int kSectorBytes = 4096;
 constexpr std::string_view kCipher = "aes-xts-plain64";
 constexpr std::uint64_t kMetadataBytes = 16U << 10U;
 // Enough for eight passphrases.
@@ -95,25 +98,29 @@ Status LuksHeader::load() {
   RETURN_IF_ERROR(initialize());
   crypt_device* const device = device_.get();
   if (crypt_load(device, CRYPT_LUKS2, nullptr) < 0)
-    return fail(
-               Code::kFailedPrecondition,
-               "the LUKS2 header of encrypted volume {} is missing or damaged, so lvmd does not "
-               "use "
-               "the volume: restore a backup, or the header with `cryptsetup luksHeaderRestore {}`",
-               volume_.name, volume_.path)
+    return fail(Code::kFailedPrecondition,
+                "the LUKS2 header of encrypted volume {} is missing or damaged, so lvmd does not "
+                "use the volume: restore a backup, or the header with `cryptsetup "
+                "luksHeaderRestore {}`",
+                volume_.name, volume_.path)
         .because(reason::kFileSystemDamaged);
   const char* const cipher = crypt_get_cipher(device);
   const char* const mode = crypt_get_cipher_mode(device);
   crypt_params_integrity integrity{};
   const bool has_integrity =
       crypt_get_integrity_info(device, &integrity) == 0 && integrity.integrity != nullptr;
+  // The library accepts any key, and so any passphrase, if the digest has an invalid length.
+  const std::array<char, kKeyBytes> no_key{};
+  const bool accepts_any_key = crypt_volume_key_verify(device, no_key.data(), no_key.size()) >= 0;
+  message_.clear();
   if (cipher != nullptr && mode != nullptr && fmt::format("{}-{}", cipher, mode) == kCipher &&
-      crypt_get_data_offset(device) == kHeaderSectors && !has_integrity)
+      crypt_get_data_offset(device) == kHeaderSectors &&
+      crypt_get_sector_size(device) == kSectorBytes && !has_integrity && !accepts_any_key)
     return {};
   return fail(Code::kFailedPrecondition,
-              "lvmd did not write the LUKS2 header of volume {}, and accepts only {} with the data "
-              "at "
-              "16 MiB: inspect it with `cryptsetup luksDump {}`",
+              "lvmd did not write the LUKS2 header of volume {}, and accepts only {} with a valid "
+              "digest, sectors of 4 KiB and the data at 16 MiB: inspect it with `cryptsetup "
+              "luksDump {}`",
               volume_.name, kCipher, volume_.path)
       .because(reason::kOtherContent);
 }
@@ -154,8 +161,7 @@ Status LuksHeader::format_and_activate(const std::string& name, std::string_view
   RETURN_IF_ERROR(check(crypt_set_data_offset(device, kHeaderSectors), "format"));
   crypt_params_luks2 parameters{};
   parameters.pbkdf = &kPbkdf;
-  // Every disk supports this size, so a backup can be restored on any node.
-  parameters.sector_size = 4096;
+  parameters.sector_size = kSectorBytes;
   RETURN_IF_ERROR(check(crypt_format(device, CRYPT_LUKS2, "aes", "xts-plain64", nullptr, nullptr,
                                      kKeyBytes, &parameters),
                         "format"));
