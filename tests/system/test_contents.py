@@ -99,6 +99,7 @@ class Contents(unittest.TestCase):
     def tags(self, volume: str) -> str:
         return self.node.shell(f"lvs --noheadings -o lv_tags {volume}")
 
+    @pytest.mark.long
     def test_a_block_volume_that_panics_the_kernel_is_copied_as_blocks(self) -> None:
         """[P-TAG-9, P-XFER-26, P-MOUNT-5]"""
         self.node.make("panic", 8)

@@ -136,7 +136,7 @@ TEST_CASE("a RAID that is reshaped reads the same as in LVM's report", "[.][long
   compare_after(group, {"lvconvert -q -y --stripes 3 VG/r5"});
 }
 
-TEST_CASE("thin volumes read the same as in LVM's report [P-LIST-3]", "[system]") {
+TEST_CASE("thin volumes read the same as in LVM's report [P-LIST-3]", "[.][long]") {
   const LoopGroup group{"vgd_thin", 3};
   compare_after(
       group, {"lvcreate -q -y --type thin-pool -L 16m -n pool VG",
