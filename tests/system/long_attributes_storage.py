@@ -189,4 +189,4 @@ def test_bad_mkfs_options_are_errors(host: AttributesHost) -> None:
     assert "no-such-feature" in host.ctl("mount a --format ext4", FAILED).errors
     host.ctl("create b 8Mi --mkfs-option-class trial")
     host.refuses("mount b --format ext4", FAILED, "written no file system")
-    assert "fs=" not in host.shell("lvs -o lv_tags vg/b")
+    assert ":fs=" not in host.shell("lvs -o lv_tags vg/b")

@@ -100,15 +100,19 @@ bool Monitor::prepare_freeze(const model::VolumeGroup& group, const std::string&
   if (target == targets.end()) return false;
   // The writers continue during an extension, and the metadata space may take the first one.
   constexpr int kMostExtensions = 3;
-  int count = 0;
-  for (; count < kMostExtensions; ++count) {
+  Pool& known = pools_[pool];
+  const Clock::time_point retry_at = known.retry_at;
+  for (int count = 0; count < kMostExtensions; ++count) {
     const DirtyCache now = read_dirty_cache();
     dirty = std::max(dirty, now.size);
-    if (!extend(**target, pools_[pool], model::expected_at_freeze(group, pool, dirty, now.limit)))
-      break;
+    if (!extend(**target, known, model::expected_at_freeze(group, pool, dirty, now.limit))) {
+      known.retry_at = retry_at;
+      return count > 0;
+    }
+    const bool has_failed = known.retry_at != Clock::time_point{};
+    if (has_failed) break;
   }
-  pools_[pool].retry_at = {};
-  return count > 0;
+  return true;
 }
 
 bool Monitor::extend_pools() {

@@ -253,6 +253,8 @@ Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolT
   // lock and wait for dmeventd, for 8 s or more, while the writers of a full pool have only a
   // minute.
   command.without_dmeventd();
+  // The lvm program would wait for udev without a time limit, and an extension creates no links.
+  command.without_udev_sync();
   return {.commands = {std::move(command)},
           .intent = intent_of(Intent::Kind::kResize, group, pool.name, group.find(pool.name), {})};
 }

@@ -103,7 +103,8 @@ TEST_CASE("one command extends the data or the metadata of a pool [P-GROW-1]", "
     group.logical_volumes[2].usage =
         model::PoolUsage{.data_percent = data, .metadata_percent = metadata};
     const auto plan = lvmd::volumes::worker::plan_pool_extension(group, pool);
-    for (const auto& command : plan.commands) CHECK_FALSE(command.contacts_dmeventd());
+    for (const auto& command : plan.commands)
+      CHECK_FALSE((command.contacts_dmeventd() || command.waits_for_udev()));
     return lines(plan);
   };
   CHECK(commands(69, 69).empty());
