@@ -67,8 +67,8 @@ struct VolumeObserved {
   std::optional<Quantity> size{};
   // The object of spec.source, after FindSource.
   std::optional<Source> source{};
-  // The SetIoLimits step succeeded.
-  bool has_limits = false;
+  // The spec.ioLimits of a successful SetIoLimits step.
+  std::optional<std::string> io_limits{};
   // RemoveLV returned OK or NOT_FOUND.
   bool removed = false;
   // The object is deleted but its volume is kept, and the ClearOwner step succeeded [R-DELETE-5].

@@ -38,8 +38,8 @@ Status check_attributes(const VolumeSpec& spec) {
 // Also if the status agrees with the spec, because a crash may have lost a later status. lvmd runs
 // no LVM command for unchanged limits.
 bool needs_limits(const LogicalVolume& desired, const VolumeObserved& observed) {
-  return !observed.has_limits &&
-         !(desired.spec.io_limits.empty() && desired.status.io_limits.empty());
+  if (observed.io_limits) return *observed.io_limits != desired.spec.io_limits;
+  return !desired.spec.io_limits.empty() || !desired.status.io_limits.empty();
 }
 
 VolumeStep write_with_limits(const LogicalVolume& desired, VolumeStatus status) {
@@ -105,6 +105,12 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
 VolumeStep plan_expansion(const LogicalVolume& desired, const VolumeObserved& observed,
                           Quantity size) {
   const auto current = observed.size ? observed.size : desired.status.current_size;
+  // After a crash, only a status that is not empty shows that the volume may have limits.
+  if (!desired.spec.io_limits.empty() && desired.status.io_limits.empty()) {
+    VolumeStatus status = desired.status;
+    status.io_limits = to_string(IoLimits{});
+    return WriteStatus{std::move(status)};
+  }
   if (needs_limits(desired, observed))
     return resolve_class(desired, observed).value_or(SetIoLimits{});
   if (!current || *current < size) {

@@ -141,7 +141,7 @@ template <>
 Status VolumeController::run(const SetIoLimits& /*step*/) {
   const std::string& limits = object().spec.io_limits;
   RETURN_IF_ERROR(service_.set_io_limits(name(), limits.empty() ? to_string(IoLimits{}) : limits));
-  observed_.has_limits = true;
+  observed_.io_limits = limits;
   return {};
 }
 

@@ -343,6 +343,7 @@ TEST_CASE("changed IO limits reach lvmd, and its refusal reaches the status [R-A
   world.reconcile();
   CHECK(world.store.object.status.code == 9);
   CHECK(world.store.object.status.message.contains("lvmd is too old"));
+  CHECK(world.store.object.status.io_limits == "unlimited");
   world.service.error.reset();
   CHECK(world.reconcile() == ReconcileResult::kSettled);
   CHECK(world.service.calls == Calls{"limit " + limits});

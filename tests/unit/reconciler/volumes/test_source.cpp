@@ -133,6 +133,6 @@ TEST_CASE("a volume has its IO limits before its status reports it [R-ATTR-2]",
   volume.spec.io_limits = "wiops=100";
   VolumeObserved observed{.looked_up = true, .size = kRequested};
   CHECK(plan_volume(volume, observed) == VolumeStep{SetIoLimits{}});
-  observed.has_limits = true;
+  observed.io_limits = "wiops=100";
   CHECK(std::holds_alternative<WriteStatus>(plan_volume(volume, observed)));
 }
