@@ -57,15 +57,19 @@ class Work:
             self.create(new)
         else:
             # Without a sync: the clone must have the cached data too.
-            self.retry(f"clone {name} {new}")
+            self.make(new, f"clone {name} {new}")
             self.volumes[new] = dict(self.volumes[name])
             self.mount(new)
 
     def retry(self, words: str) -> None:
         self.host.until(f"lvmctl {words}")
 
+    def make(self, name: str, words: str) -> None:
+        """After a lost response, lvmctl refuses the name, because the volume exists."""
+        self.retry(f"{words} || lvmctl describe {name}")
+
     def create(self, name: str) -> None:
-        self.retry(f"create {name} 64Mi --class growing --encrypted")
+        self.make(name, f"create {name} 64Mi --class growing --encrypted")
         self.volumes[name] = {}
         self.mount(name, "--format ext4")
 
