@@ -88,6 +88,8 @@ class OtherNode(TwoNodesCase):
 
     def test_an_encrypted_claim_is_restored_on_the_other_node(self) -> None:
         """Into a larger thick volume. [C-ATTR-1, P-CRYPT-6]"""
+        # restic stores all blocks, which takes minutes in an emulated VM.
+        self.limit_seconds = 900.0
         for name in ("thin", "thick"):
             for each in objects.storage_class(f"{self.name}-{name}", {"device-class": name}, "key"):
                 self.create(each)

@@ -82,6 +82,9 @@ class _Bench:
         label = f"{driver.label}, turn {turn + 1}"
         with self._progress.step(f"{label}: {pods} pods, one after the other"):
             self._run_pods(taken, f"pod-{turn}", pods)
+        if driver is OURS:
+            with self._progress.step(f"{label}: {pods} pods with encrypted claims"):
+                self._run_encrypted_pods(taken, f"encrypted-{turn}", pods)
         if not last:
             with self._progress.step(f"{label}: {self._at_once} claims at once"):
                 self._bind_at_once(taken, f"claim-{turn}", self._at_once)
@@ -104,11 +107,18 @@ class _Bench:
                 taken.claims.append(self._run_pod(watch, f"{prefix}-{number}"))
                 self._progress.status(f"{number + 1} of {count} pods ran")
 
-    def _run_pod(self, watch: ClaimWatch, name: str) -> float:
+    def _run_encrypted_pods(self, taken: Taken, name: str, count: int) -> None:
+        for each in objects.storage_class(name, {"device-class": "thick"}, "passphrase"):
+            self._stage.plane.kubectl("apply", "--filename=-", input=json.dumps(each))
+        with self._stage.watch() as watch:
+            taken.encrypted += [self._run_pod(watch, f"{name}-{number}", name)
+                                for number in range(count)]
+
+    def _run_pod(self, watch: ClaimWatch, name: str, storage_class: str = THICK) -> float:
         """The milliseconds until the pod runs. Claim and pod are removed."""
         with self._stage.api() as api:
             begin = time.monotonic()
-            volume = f"pvc-{api.create(CLAIMS, objects.claim(name, THICK, _SIZE))}"
+            volume = f"pvc-{api.create(CLAIMS, objects.claim(name, storage_class, _SIZE))}"
             api.create(PODS, objects.pod(name, "sleep infinity", {objects.PATH: name}))
             [running] = watch.wait(POD, [name], RUNNING)
             api.delete(PODS, name)

@@ -36,6 +36,8 @@ class Taken:
     """The memory of each unit, after the work of each turn."""
     idle: tuple[int, Mapping[str, Mapping[str, int]]] | None = None
     """The seconds, and the requests of each program in them."""
+    encrypted: list[float] = field(default_factory=list)
+    """Like `claims`, with encrypted claims."""
 
 
 def content(ours: Taken, peer: Taken) -> dict[str, Any]:
@@ -43,6 +45,8 @@ def content(ours: Taken, peer: Taken) -> dict[str, Any]:
     found = {CLAIM: _times(ours.claims, peer.claims),
              AT_ONCE: {"ours": _at_once(ours), "peer": _at_once(peer)},
              MEMORY: _memory(ours, peer)}
+    if ours.encrypted:
+        found[CLAIM]["encrypted"] = _times(ours.encrypted, peer.claims)
     if ours.idle is not None:
         seconds, requests = ours.idle
         found[IDLE] = {"seconds": seconds, "requests": {
@@ -83,8 +87,12 @@ def rows(stored: Stored) -> list[list[str]]:
 
 
 def _told_claim(claim: Stored) -> list[str]:
-    return [f"median {claim['ours_median_ms'] / 1000:.2f} s, TopoLVM "
+    lines = [f"median {claim['ours_median_ms'] / 1000:.2f} s, TopoLVM "
             f"{claim['peer_median_ms'] / 1000:.2f} s ({len(claim['ours_ms'])} pods of each)"]
+    if encrypted := claim.get("encrypted"):
+        lines.append(f"encrypted: median {encrypted['ours_median_ms'] / 1000:.2f} s; speedup "
+                     f"{encrypted['ratio']:.2f}, and {claim['ratio']:.2f} without encryption")
+    return lines
 
 
 def _told_at_once(figure: Stored) -> list[str]:

@@ -28,8 +28,10 @@ set -e
 systemctl start lvmd-ro.socket
 printf passphrase >/root/key
 for name in plain limited; do lvmctl create $name 256Mi; lvmctl mount $name --format ext4; done
-lvmctl create encrypted 256Mi --encrypted
-lvmctl mount encrypted --format ext4 --key-file /root/key
+for name in encrypted limited-luks; do
+  lvmctl create $name 256Mi --encrypted
+  lvmctl mount $name --format ext4 --key-file /root/key
+done
 lvcreate -qy -L 256M -n lv vg
 lvcreate -qy -L 272M -n luks vg
 cryptsetup luksFormat -q --pbkdf pbkdf2 --sector-size 4096 /dev/vg/luks /root/key
@@ -60,18 +62,14 @@ def run(progress: Progress, output: Path, _options: Options) -> int:
         with installed_vm(progress, Path(share)) as machine:
             node = Node(machine, _GROUP, _CONFIG)
             node.shell(_VOLUMES)
-            for load, (*_, limit) in _LOADS.items():
+            for load in _LOADS:
                 progress(f"measuring {load}")
                 rows += [_compare(node, load, *pair) for pair in _PAIRS]
-                node.shell(f"lvmctl limit limited --{load} {limit}")
-                ratio = _measure(node, "limited", load, 2 * _SECONDS) / limit
-                node.shell(f"lvmctl limit limited --{load} unlimited")
-                rows.append({"load": load, "volume": "limited", "ratio": ratio, "noise": 0.0,
-                             "met": abs(ratio - 1) <= 0.1})
+                rows += [_limit(node, load, name) for name in ("limited", "limited-luks")]
     (output / "io.json").write_text(json.dumps(rows, indent=2), encoding="utf-8")
-    print(f"{'load':24}{'volume':11}ratio  noise  goal")
+    print(f"{'load':24}{'volume':14}ratio  noise  goal")
     for row in rows:
-        print(f"{row['load']:24}{row['volume']:11}{row['ratio']:5.2f}  {row['noise']:5.2f}  "
+        print(f"{row['load']:24}{row['volume']:14}{row['ratio']:5.2f}  {row['noise']:5.2f}  "
               f"{'met' if row['met'] else 'missed'}")
     return 0 if all(row["met"] for row in rows) else 1
 
@@ -86,6 +84,14 @@ def _compare(node: Node, load: str, ours: str, by_hand: str, goal: float) -> dic
     ratio, noise = statistics.mean(ratios), 2 * statistics.stdev(ratios) / _TURNS ** 0.5
     return {"load": load, "volume": ours, "ratio": ratio, "noise": noise,
             "met": ratio >= goal or ratio + noise >= 1}
+
+
+def _limit(node: Node, load: str, volume: str) -> dict[str, object]:
+    limit = _LOADS[load][-1]
+    node.shell(f"lvmctl limit {volume} --{load} {limit}")
+    ratio = _measure(node, volume, load, 2 * _SECONDS) / limit
+    node.shell(f"lvmctl limit {volume} --{load} unlimited")
+    return {"load": load, "volume": volume, "ratio": ratio, "noise": 0.0, "met": abs(ratio - 1) <= 0.1}
 
 
 def _measure(node: Node, volume: str, load: str, seconds: int) -> float:
