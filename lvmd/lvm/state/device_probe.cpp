@@ -18,6 +18,7 @@
 
 #include "lib/base/files.hpp"
 #include "lvmd/lvm/state/device_stack.hpp"
+#include "lvmd/model/names.hpp"
 
 namespace lvmd::state {
 namespace {
@@ -36,6 +37,7 @@ bool is_candidate(const std::filesystem::path& device) {
     return false;
   const std::string size = first_line(device / "size");
   return !size.empty() && size != "0" && !first_line(device / "dm/uuid").starts_with("LVM-") &&
+         !model::parse_mapping_name(first_line(device / "dm/name")) &&
          !is_kubelet_loop_device(device);
 }
 

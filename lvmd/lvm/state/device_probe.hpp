@@ -27,7 +27,8 @@ class DeviceProbe {
 
   // Returns the sorted kernel names ("sdb", "dm-3") of the devices that do not respond within
   // kReadTimeout, and blocks no longer than that. An open or read error counts as a response. Skips
-  // LVs, kubelet's loop devices and empty devices. Returns Internal if it cannot start a process.
+  // LVs, their mappings, kubelet's loop devices and empty devices. Returns Internal if it cannot
+  // start a process.
   [[nodiscard]] Result<std::vector<std::string>> unresponsive();
 
   // Returns the devices from earlier calls that still hang. Starts no process and does not block.

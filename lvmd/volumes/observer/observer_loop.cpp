@@ -18,6 +18,7 @@
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/lvm/metadata/device_scan.hpp"
 #include "lvmd/lvm/state/pool_monitoring.hpp"
+#include "lvmd/model/names.hpp"
 
 namespace lvmd::volumes::observer {
 namespace {
@@ -35,9 +36,10 @@ constexpr std::chrono::seconds kLvmLimit{state::kReportTimeout + 2s};
 // The smallest read that every disk accepts with O_DIRECT.
 constexpr std::size_t kProbeSize = 4096;
 
-// LVs appear and disappear often, and are not PVs. A remove event has no device-mapper UUID.
+// LVs and their mappings appear and disappear often, and are not PVs. A remove event has no
+// device-mapper UUID.
 bool is_volume(const devmapper::BlockEvent& event) {
-  return event.dm_uuid.starts_with("LVM-") ||
+  return event.dm_uuid.starts_with("LVM-") || model::parse_mapping_name(event.dm_name) ||
          (event.action == "remove" && event.is_device_mapper());
 }
 
