@@ -22,7 +22,7 @@ namespace lvmd::mounts::mounter {
 // it while the host has a mount of it. Returns FailedPrecondition if something else keeps it open.
 [[nodiscard]] Status close_mapping(std::string_view volume_group, std::string_view name);
 
-// [P-CRYPT-7]
+// After the change is complete, a retry returns FailedPrecondition [P-CRYPT-7].
 [[nodiscard]] Status change_passphrase(const internal::ChangePassphrase& job);
 
 }  // namespace lvmd::mounts::mounter

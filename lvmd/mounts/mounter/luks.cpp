@@ -191,6 +191,13 @@ Status LuksHeader::change_passphrase(std::string_view old_passphrase,
   if (old_keyslot && new_keyslot && *old_keyslot == *new_keyslot)
     return fail(Code::kInvalidArgument,
                 "new_passphrase is equivalent to old_passphrase: choose another one");
+  // Success would hide that the two passphrases were swapped.
+  if (new_keyslot && !old_keyslot && old_keyslot.error().reason == reason::kWrongPassphrase)
+    return fail(Code::kFailedPrecondition,
+                "nothing was changed: the old passphrase does not open encrypted volume {}, and "
+                "the new one already does",
+                volume_.name)
+        .because(reason::kWrongPassphrase);
   if (!new_keyslot) {
     RETURN_IF_ERROR(old_keyslot);
     RETURN_IF_ERROR(check(crypt_set_pbkdf_type(device_.get(), &kPbkdf), kAction));

@@ -39,7 +39,8 @@ class LuksHeader {
   // empty. Returns FailedPrecondition (WRONG_PASSPHRASE) if it opens none.
   [[nodiscard]] Result<int> activate(const std::string& name, std::string_view passphrase);
 
-  // Adds the new passphrase before it removes the old one, so one of them always works. Idempotent.
+  // Adds the new passphrase before it removes the old one, so one of them always works. Returns
+  // FailedPrecondition (WRONG_PASSPHRASE) if the old one opens no keyslot.
   [[nodiscard]] Status change_passphrase(std::string_view old_passphrase,
                                          std::string_view new_passphrase);
 
