@@ -137,6 +137,7 @@ class Claims(ClaimCase):
         self.assertIn(f"lvmd.v1:claim=default/{claim.name}", tags.strip().split(","))
 
 
+@pytest.mark.long
 class Access(ClaimCase):
     def test_fs_group_and_sub_path(self) -> None:
         claim = self.make_claim(THIN)
