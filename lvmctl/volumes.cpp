@@ -194,6 +194,11 @@ Status resize_volume(const Options& options) {
                                      format_size(static_cast<std::uint64_t>(resized.size_bytes())));
   if (!mounts.empty() && (!volume.status.raw_block() || volume.status.encrypted())) {
     const auto grown = expand_file_system(daemon, volume.key());
+    if (!grown && grown.error().reason == reason::kNotMounted && volume.status.encrypted())
+      return fail(Code::kFailedPrecondition,
+                  "volume {} was expanded, but lvmd has not mounted it: run `cryptsetup resize` on "
+                  "the device of {}, and then expand the file system on that device",
+                  volume.name(), mounts.front().target);
     if (!grown && grown.error().reason == reason::kNotMounted)
       return fail(Code::kFailedPrecondition,
                   "volume {} was expanded, but its mount is not below lvmd's mount-roots: expand "

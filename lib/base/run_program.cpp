@@ -20,13 +20,24 @@ namespace {
 // How many bytes of a program's output an error message quotes.
 constexpr off_t kMaxQuoted = 600;
 
-std::string last_output(int fd) {
-  const off_t size = std::max<off_t>(::lseek(fd, 0, SEEK_END), 0);
-  std::string text(static_cast<std::size_t>(std::min(size, kMaxQuoted)), '\0');
-  const ssize_t got = ::pread(fd, text.data(), text.size(), size - static_cast<off_t>(text.size()));
+std::string read_part(int fd, off_t offset, off_t size) {
+  std::string text(static_cast<std::size_t>(size), '\0');
+  const ssize_t got = ::pread(fd, text.data(), text.size(), offset);
   text.resize(static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
+  return text;
+}
+
+// fsck prints the cause of a failure last. mkfs prints it first, and then its usage.
+std::string quote_output(int fd) {
+  constexpr off_t kFirst = kMaxQuoted / 3;
+  constexpr off_t kLast = kMaxQuoted - kFirst;
+  const off_t size = std::max<off_t>(::lseek(fd, 0, SEEK_END), 0);
+  std::string text = size <= kMaxQuoted
+                         ? read_part(fd, 0, size)
+                         : read_part(fd, 0, kFirst) + " ... " + read_part(fd, size - kLast, kLast);
   while (!text.empty() && text.back() == '\n') text.pop_back();
   std::ranges::replace(text, '\n', ' ');
+  std::ranges::replace(text, '\t', ' ');
   return text;
 }
 
@@ -44,7 +55,7 @@ Result<ProgramResult> run_to_completion(const std::vector<std::string>& argument
     return fail(Code::kFailedPrecondition, "{}: install the package that provides this program",
                 process.error().message);
   ASSIGN_OR_RETURN(const auto status, process->wait());
-  return ProgramResult{.status = status, .output = last_output(output.get())};
+  return ProgramResult{.status = status, .output = quote_output(output.get())};
 }
 
 namespace {

@@ -13,7 +13,7 @@ namespace lvmd {
 
 struct ProgramResult {
   ExitStatus status;
-  // The last part of stdout and stderr, joined into one line.
+  // stdout and stderr, joined into one line. The middle of a long output is left out.
   std::string output;
 };
 

@@ -28,7 +28,7 @@ device-classes:
       autoextend: {{threshold-percent: 60, step: 32Mi, max-size: 384Mi}}
 mkfs-option-classes:
   - {{name: labeled, ext4: [-L, chosen], xfs: [-L, chosen], btrfs: [-L, chosen]}}
-  - {{name: broken, ext4: [-O, no-such-feature]}}
+  - {{name: broken, ext4: [-O, no-such-feature], xfs: [-l, no-such-option]}}
   - {{name: trial, ext4: [-n]}}
 mount-roots: [{MOUNTS}]
 transfers: {{local-roots: [{REPOSITORIES}], cpu-percent: 200}}

@@ -185,6 +185,36 @@ def test_a_kill_during_a_snapshot_leaves_nothing_suspended(host: AttributesHost)
     host.ctl("snapshot a s")
 
 
+def test_lvmd_does_not_wait_for_a_mapping_that_hangs(host: AttributesHost) -> None:
+    """An expansion, a snapshot, a limit or a full pool can each hold up a read. [P-CRYPT-2]"""
+    host.encrypted("a")
+    since = host.shell("date +@%s.%6N")
+    host.shell("dmsetup suspend vg-a-lvmdcrypt")
+    try:
+        host.restart()
+        host.ctl("create b 8Mi")
+    finally:
+        host.shell("dmsetup resume vg-a-lvmdcrypt")
+    assert "do not respond" not in host.shell(f"journalctl -u lvmd --since {since}")
+
+
+def test_errors_name_the_steps_of_the_administrator(host: AttributesHost) -> None:
+    """[P-CRYPT-2, P-CRYPT-5]"""
+    path = host.encrypted("a")
+    host.shell(f"fsfreeze --freeze {path}")
+    try:
+        host.refuses("snapshot a s", FAILED, "volume a", "fsfreeze --unfreeze")
+    finally:
+        host.shell(f"fsfreeze --unfreeze {path}")
+    host.ctl("unmount a")
+    host.shell("cryptsetup open --key-file /root/key /dev/vg/a own-crypt && "
+               "mount --mkdir /dev/mapper/own-crypt /root/own")
+    try:
+        host.refuses("resize a 64Mi", FAILED, "cryptsetup resize", "/root/own")
+    finally:
+        host.shell("umount /root/own")
+
+
 def test_copies_keep_the_old_passphrase(host: AttributesHost) -> None:
     """[P-CRYPT-6, P-CRYPT-7]"""
     path = host.encrypted("a")
@@ -197,6 +227,7 @@ def test_copies_keep_the_old_passphrase(host: AttributesHost) -> None:
     change = "change-passphrase a --key-file /root/key --new-key-file /root/other"
     host.kill_at("mounter.added", f"lvmctl {change}")
     assert "keep the old passphrase" in host.ctl(change).errors
+    host.refuses(change, FAILED, "nothing was changed", "the new one already does")
     host.ctl("unmount a")
     host.refuses("mount a --key-file /root/key", FAILED, "passphrase does not open")
     host.ctl(f"restore {backup} r --class thick {repository('a')}")

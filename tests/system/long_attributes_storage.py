@@ -187,6 +187,9 @@ def test_bad_mkfs_options_are_errors(host: AttributesHost) -> None:
     assert host.volumes() == set()
     host.ctl("create a 8Mi --mkfs-option-class broken")
     assert "no-such-feature" in host.ctl("mount a --format ext4", FAILED).errors
+    host.ctl("create c 320Mi --class thin --encrypted --mkfs-option-class broken")
+    errors = host.ctl("mount c --format xfs --key-file /root/key", FAILED).errors
+    assert "no-such-option" in errors and "cryptsetup" not in errors
     host.ctl("create b 8Mi --mkfs-option-class trial")
     host.refuses("mount b --format ext4", FAILED, "written no file system")
     assert ":fs=" not in host.shell("lvs -o lv_tags vg/b")

@@ -57,8 +57,9 @@ Result<internal::Mounts> unlocked(const internal::VolumeDevice& device,
   // kubelet does not unstage a volume that it could not stage.
   if (const Status closed = close_mapping(device.volume_group(), device.name()); !closed)
     log::warning(closed.error().message);
+  // An internal error only quotes a program. The others name a command to run on the mapping.
   if (const std::string mapping = model::mapping_name(device.volume_group(), device.name());
-      used.error().message.contains(mapping))
+      used.error().code != Code::kInternal && used.error().message.contains(mapping))
     used.error().message += fmt::format(
         ". To create that device, run `cryptsetup open /dev/{}/{} {}`, and close it afterwards",
         device.volume_group(), device.name(), mapping);

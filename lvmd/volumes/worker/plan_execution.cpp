@@ -99,7 +99,11 @@ Status VolumeGroupWorker::run_commands(const Plan& plan,
     }
     const auto suspending =
         executor_.report_step("dmsetup suspend", plan.flushed_volume, kFlushTimeout);
-    RETURN_IF_ERROR(mapping->suspend());
+    if (const Status suspended = mapping->suspend(); !suspended)
+      return fail(suspended.error().code,
+                  "cannot freeze volume {} for its snapshot: {}. If its file system is frozen "
+                  "already, thaw it with `fsfreeze --unfreeze`",
+                  plan.flushed_volume, suspended.error().message);
     failpoint("worker.frozen");
   }
   for (const lvm::LvmCommand& command : plan.commands) {
