@@ -72,6 +72,12 @@ Result<std::string> prepare_restore(Daemon& daemon, const Options& options,
       return fail(Code::kAlreadyExists,
                   "volume {} exists, and a restore overwrites nothing: choose another name",
                   options.name);
+    if (!options.mkfs_option_class.empty() &&
+        options.mkfs_option_class != existing->status.mkfs_option_class())
+      return fail(Code::kAlreadyExists,
+                  "the incomplete volume {0} was created without --mkfs-option-class {1}: run "
+                  "`lvmctl remove {0}`, and repeat the command",
+                  options.name, options.mkfs_option_class);
     target = existing->key();
     return existing->status.restore();
   }
@@ -112,7 +118,13 @@ Status back_up(const Options& options) {
     if (const auto removed = remove(daemon, source); !removed)
       note(fmt::format("warning: the temporary snapshot is left ({}): run `lvmctl remove {}`",
                        removed.error().message, source.name));
-  RETURN_IF_ERROR(done);
+  if (!done) {
+    // The user does not know the temporary snapshot that lvmd names.
+    std::string message = done.error().message;
+    if (const auto at = message.find(source.name); at != std::string::npos)
+      message.replace(at, source.name.size(), volume.name());
+    return fail(done.error().code, "{}", message);
+  }
   report_backup(options, id,
                 fmt::format("Backed up the {} of volume {} as {}.", mode_name(done->mode()),
                             volume.name(), id));

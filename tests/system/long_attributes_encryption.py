@@ -220,6 +220,7 @@ def test_copies_keep_the_old_passphrase(host: AttributesHost) -> None:
     path = host.encrypted("a")
     host.shell(f"echo {_TEXT} >{path}/file")
     backup = host.json(f"backup a {repository('a')}")["id"]
+    host.refuses(f"backup a {repository('a')} --mode files", FAILED, "vg/a is encrypted")
     host.ctl("clone a c")
     host.shell(r"(cat /root/key; printf '\0') >/root/padded")
     host.refuses("change-passphrase a --key-file /root/key --new-key-file /root/padded", USAGE,

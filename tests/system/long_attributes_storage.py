@@ -176,7 +176,11 @@ def test_a_restore_uses_the_options(host: AttributesHost) -> None:
     """[P-MKFS-2]"""
     written = host.fill("a")
     backup = host.json(f"backup a {repository('plain')}")["id"]
-    host.ctl(f"restore {backup} r --mkfs-option-class labeled {repository('plain')}")
+    restore = f"restore {backup} r {repository('plain')} --mkfs-option-class"
+    host.refuses(f"{restore} trial", FAILED, "remove the incomplete volume r")
+    assert "lvmctl remove r" in host.ctl(f"{restore} labeled", FAILED).errors
+    host.ctl("remove r --yes")
+    host.ctl(f"{restore} labeled")
     assert host.checksum("r") == written
     assert host.shell("blkid -p -s LABEL -o value /dev/vg/r") == "chosen"
 
