@@ -35,6 +35,11 @@ struct VolumeName {
 // The inverse of mapping_name(). Returns nullopt for any other name.
 [[nodiscard]] std::optional<VolumeName> parse_mapping_name(std::string_view name);
 
+// True if the device-mapper device is an LV of any group, or the mapping of an encrypted volume.
+// The search for PVs does not read these: they hold a tenant's data, and a read can wait for the
+// tenant's writes. Both arguments are empty for a device that is not of the device-mapper.
+[[nodiscard]] bool is_lv_or_mapping(std::string_view dm_uuid, std::string_view dm_name);
+
 // Checks the name of a new LV in `volume_group` [P-NAME-1, P-NAME-2, P-NAME-3].
 [[nodiscard]] Status check_new_lv_name(std::string_view field, std::string_view name,
                                        std::string_view volume_group);

@@ -36,8 +36,8 @@ bool is_candidate(const std::filesystem::path& device) {
       name.starts_with("fd"))
     return false;
   const std::string size = first_line(device / "size");
-  return !size.empty() && size != "0" && !first_line(device / "dm/uuid").starts_with("LVM-") &&
-         !model::parse_mapping_name(first_line(device / "dm/name")) &&
+  return !size.empty() && size != "0" &&
+         !model::is_lv_or_mapping(first_line(device / "dm/uuid"), first_line(device / "dm/name")) &&
          !is_kubelet_loop_device(device);
 }
 

@@ -17,10 +17,7 @@ namespace {
 
 // The size in sectors; 0 if the disk does not exist, has no medium, or is an LV or its mapping.
 std::uint64_t size_of(const std::filesystem::path& disk) {
-  std::string uuid;
-  if (std::ifstream{disk / "dm/uuid"} >> uuid && uuid.starts_with("LVM-")) return 0;
-  // A read of a mapping would wait for its tenant's writes.
-  if (model::parse_mapping_name(first_line(disk / "dm/name"))) return 0;
+  if (model::is_lv_or_mapping(first_line(disk / "dm/uuid"), first_line(disk / "dm/name"))) return 0;
   std::uint64_t sectors = 0;
   std::ifstream{disk / "size"} >> sectors;
   return sectors;

@@ -39,7 +39,7 @@ constexpr std::size_t kProbeSize = 4096;
 // LVs and their mappings appear and disappear often, and are not PVs. A remove event has no
 // device-mapper UUID.
 bool is_volume(const devmapper::BlockEvent& event) {
-  return event.dm_uuid.starts_with("LVM-") || model::parse_mapping_name(event.dm_name) ||
+  return model::is_lv_or_mapping(event.dm_uuid, event.dm_name) ||
          (event.action == "remove" && event.is_device_mapper());
 }
 

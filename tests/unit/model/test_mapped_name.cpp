@@ -32,3 +32,10 @@ TEST_CASE("the name of a mapping is never that of a volume [P-CRYPT-2]", "[model
   CHECK_FALSE(parse_mapping_name(dm_device_name("vg", "lvmdcrypt")));
   CHECK_FALSE(parse_mapping_name(dm_device_name("vg", "lv-lvmdcrypt")));
 }
+
+TEST_CASE("a LUKS device of the host can be a PV, but a mapping cannot [P-CRYPT-2]", "[model]") {
+  CHECK(is_lv_or_mapping("LVM-id", dm_device_name("vg", "lv")));
+  CHECK(is_lv_or_mapping("CRYPT-LUKS2-id", mapping_name("vg", "lv")));
+  CHECK_FALSE(is_lv_or_mapping("CRYPT-LUKS2-id", "luks-disk"));
+  CHECK_FALSE(is_lv_or_mapping("", ""));
+}
