@@ -121,7 +121,8 @@ Status back_up(const Options& options) {
   if (!done) {
     // The user does not know the temporary snapshot that lvmd names.
     std::string message = done.error().message;
-    if (const auto at = message.find(source.name); at != std::string::npos)
+    for (auto at = message.find(source.name); at != std::string::npos;
+         at = message.find(source.name, at + volume.name().size()))
       message.replace(at, source.name.size(), volume.name());
     return fail(done.error().code, "{}", message);
   }
