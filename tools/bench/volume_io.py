@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 import shutil
 import statistics
@@ -17,27 +18,30 @@ from tools.testbed.vm_session import installed_vm
 
 from .options import Options
 
-_TURNS, _SECONDS = 5, 3
+# The speed of a shared host drifts within seconds, so the turns are short. Their number is even, so
+# each volume goes first equally often.
+_TURNS, _TURN_MS, _LIMITED_MS = 60, 250, 6000
 _MOUNTS = "/run/lvmd/mounts"
 _GROUP = "vgcreate -q vg /dev/disk/by-id/virtio-data0 && mkdir -p /etc/topolvm"
 _CONFIG = """\
 device-classes: [{name: thick, volume-group: vg, default: true, spare-gb: 0}]
 """
+# Below 512 MiB, mkfs.ext4 would choose blocks of 1 KiB, except on the sectors of dm-crypt.
 _VOLUMES = f"""
 set -e
 systemctl start lvmd-ro.socket
 printf passphrase >/root/key
-for name in plain limited; do lvmctl create $name 256Mi; lvmctl mount $name --format ext4; done
+for name in plain limited; do lvmctl create $name 1Gi; lvmctl mount $name --format ext4; done
 for name in encrypted limited-luks; do
-  lvmctl create $name 256Mi --encrypted
+  lvmctl create $name 1Gi --encrypted
   lvmctl mount $name --format ext4 --key-file /root/key
 done
-lvcreate -qy -L 256M -n lv vg
-lvcreate -qy -L 272M -n luks vg
+lvcreate -qy -L 1G -n lv vg
+lvcreate -qy -L 1040M -n luks vg
 cryptsetup luksFormat -q --pbkdf pbkdf2 --sector-size 4096 /dev/vg/luks /root/key
 cryptsetup open --key-file /root/key /dev/vg/luks luks
 for device in /dev/vg/lv /dev/mapper/luks; do
-  mkfs.ext4 -q -b 4096 -E lazy_itable_init=0 $device
+  mkfs.ext4 -q -E lazy_itable_init=0 $device
   mount --mkdir $device {_MOUNTS}/$(basename $device)
 done
 for path in {_MOUNTS}/*; do dd if=/dev/zero of=$path/file bs=1M count=64 conv=fsync; done
@@ -75,13 +79,10 @@ def run(progress: Progress, output: Path, _options: Options) -> int:
 
 
 def _compare(node: Node, load: str, ours: str, by_hand: str, goal: float) -> dict[str, object]:
-    """The noise is twice the standard error of the mean ratio."""
-    ratios = []
-    for turn in range(_TURNS):
-        order = (ours, by_hand) if turn % 2 else (by_hand, ours)
-        figures = {name: _measure(node, name, load, _SECONDS) for name in order}
-        ratios.append(figures[ours] / figures[by_hand])
-    ratio, noise = statistics.mean(ratios), 2 * statistics.stdev(ratios) / _TURNS ** 0.5
+    """The geometric mean of the turns' ratios. The noise is twice its standard error."""
+    figures = _measure(node, load, [ours, by_hand, by_hand, ours] * (_TURNS // 2), _TURN_MS)
+    logs = [math.log(one / other) for one, other in zip(figures[ours], figures[by_hand])]
+    ratio, noise = math.exp(statistics.mean(logs)), 2 * statistics.stdev(logs) / _TURNS ** 0.5
     return {"load": load, "volume": ours, "ratio": ratio, "noise": noise,
             "met": ratio >= goal or ratio + noise >= 1}
 
@@ -89,18 +90,22 @@ def _compare(node: Node, load: str, ours: str, by_hand: str, goal: float) -> dic
 def _limit(node: Node, load: str, volume: str) -> dict[str, object]:
     limit = _LOADS[load][-1]
     node.shell(f"lvmctl limit {volume} --{load} {limit}")
-    ratio = _measure(node, volume, load, 2 * _SECONDS) / limit
+    ratio = _measure(node, load, [volume], _LIMITED_MS)[volume][0] / limit
     node.shell(f"lvmctl limit {volume} --{load} unlimited")
     return {"load": load, "volume": volume, "ratio": ratio, "noise": 0.0, "met": abs(ratio - 1) <= 0.1}
 
 
-def _measure(node: Node, volume: str, load: str, seconds: int) -> float:
+def _measure(node: Node, load: str, volumes: list[str], milliseconds: int) -> dict[str, list[float]]:
+    """Runs the load on one volume after the other. Returns the figures of each volume, in order."""
     pattern, block, figure, _ = _LOADS[load]
+    jobs = " ".join(f"--name={volume} --filename={_MOUNTS}/{volume}/file" for volume in volumes)
     printed = node.shell(
-        f"LD_LIBRARY_PATH=/mnt /mnt/fio --name=load --filename={_MOUNTS}/{volume}/file --size=64M "
-        f"--rw={pattern} --bs={block} --direct=1 --thread --time_based --runtime={seconds} "
-        "--output-format=json 2>/dev/null")
-    return float(json.loads(printed)["jobs"][0][pattern.removeprefix("rand")][figure])
+        f"LD_LIBRARY_PATH=/mnt /mnt/fio --output-format=json --size=64M --rw={pattern} --bs={block} "
+        f"--direct=1 --thread --stonewall --time_based --runtime={milliseconds}ms {jobs} 2>/dev/null")
+    figures: dict[str, list[float]] = {volume: [] for volume in volumes}
+    for job in json.loads(printed)["jobs"]:
+        figures[job["jobname"]].append(float(job[pattern.removeprefix("rand")][figure]))
+    return figures
 
 
 def _copy_fio(share: Path) -> None:
