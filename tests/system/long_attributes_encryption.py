@@ -203,7 +203,11 @@ def test_errors_name_the_steps_of_the_administrator(host: AttributesHost) -> Non
     path = host.encrypted("a")
     host.shell(f"fsfreeze --freeze {path}")
     try:
-        host.refuses("snapshot a s", FAILED, "volume a", "fsfreeze --unfreeze")
+        if tuple(map(int, host.shell("uname -r").split(".")[:2])) < (6, 8):
+            host.refuses("snapshot a s", FAILED, "volume a", "fsfreeze --unfreeze")
+        else:
+            # The kernel nests the two freezes, so the thaw below must still succeed.
+            host.ctl("snapshot a s")
     finally:
         host.shell(f"fsfreeze --unfreeze {path}")
     host.ctl("unmount a")
@@ -247,9 +251,11 @@ def test_sixteen_volumes_are_staged_at_once_in_256_mib(host: AttributesHost) -> 
                   "unix:///var/lib/kubelet/plugins/topolvm.io/csi.sock csi.v1.Node/NodeStageVolume; "
                   "(($? == 78)); do sleep 5; done & ")
     anonymous = "cat /sys/fs/cgroup/system.slice/{lvmd*,system-lvmd*}/memory.stat 2>/dev/null | grep '^anon '"
-    peak = host.shell(
+    # Without KVM, sixteen key derivations can take longer than one command may.
+    peak = host.machine.run(
         f"({calls} wait) >/root/staged 2>&1 & while kill -0 $! 2>/dev/null; do {anonymous} | "
-        "awk '{sum += $2} END {print sum}'; sleep 0.5; done | sort -n | tail -1")
+        "awk '{sum += $2} END {print sum}'; sleep 0.5; done | sort -n | tail -1",
+        timeout=900, check=True).output.strip()
     assert host.run(_MAPPINGS)[1] == "16", host.shell("cat /root/staged")
     print(f"peak: {int(peak) // MIB} MiB")
     assert 0 < int(peak) <= 256 * MIB
