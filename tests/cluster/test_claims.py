@@ -161,6 +161,7 @@ class Access(ClaimCase):
         self.assert_removed(claim, handle)
 
 
+@pytest.mark.long
 class RawBlock(ClaimCase):
     mode = "Block"
 

@@ -11,6 +11,7 @@ from .node_capacity import LEGACY_PREFIX, PREFIX
 from .stage import NODE, VOLUME_GROUP
 
 
+@pytest.mark.long
 class NodeCapacity(Case):
     def wait_until_true(self) -> None:
         for prefix in (PREFIX, LEGACY_PREFIX):
@@ -32,7 +33,6 @@ class NodeCapacity(Case):
         self.addCleanup(self.stage.machine.run, f"lvremove -q -y {VOLUME_GROUP}/by-hand")
         self.wait_until_true()
 
-    @pytest.mark.long
     def test_a_node_that_was_made_anew_has_them_again(self) -> None:
         """[R-CAP-5]"""
         plane = self.stage.plane
@@ -45,7 +45,6 @@ class NodeCapacity(Case):
         after = json.loads(plane.kubectl("get", "node", NODE, "--output=json"))
         self.assertNotEqual(before["metadata"]["uid"], after["metadata"]["uid"])
 
-    @pytest.mark.long
     def test_what_somebody_took_away_is_there_again(self) -> None:
         """[R-CAP-5]"""
         self.wait_until_true()
@@ -53,7 +52,6 @@ class NodeCapacity(Case):
                                  f"{LEGACY_PREFIX}thin=1")
         self.wait_until_true()
 
-    @pytest.mark.long
     def test_a_wrong_annotation_from_before_goes_at_the_start(self) -> None:
         """[R-CAP-2, R-CAP-3]"""
         self.addCleanup(self.stage.reconciler.start)

@@ -63,6 +63,7 @@ class Ledger(Case):
         volume.set_finalizers()
         self.assertIsNone(volume.read())
 
+    @pytest.mark.long
     def test_what_has_lost_its_counterpart_is_told(self) -> None:
         """[R-LEDG-1, R-LEDG-2, R-LEDG-4]"""
         lost, kept = self.volume("-lost"), self.volume("-kept")

@@ -11,6 +11,7 @@ from .stage import VOLUME_GROUP
 NOT_FOUND, OUT_OF_RANGE = 5, 11
 
 
+@pytest.mark.long
 class Sources(Case):
     def shell(self, command: str) -> str:
         return self.stage.machine.run(command, check=True).output.strip()
@@ -60,7 +61,6 @@ class Sources(Case):
             self.wait_until_gone(volume)
             self.assert_no_volume(uid)
 
-    @pytest.mark.long
     def test_a_source_that_comes_later(self) -> None:
         """[R-SRC-4, R-SRC-5]"""
         source = self.volume("-source")
@@ -72,7 +72,6 @@ class Sources(Case):
         self.wait_for_size(clone, "64Mi")
         self.assertEqual(self.shell(f"lvs --noheadings -o origin {VOLUME_GROUP}/{uid}"), source_uid)
 
-    @pytest.mark.long
     def test_a_source_that_is_larger(self) -> None:
         """[R-SRC-4]"""
         source, _ = self.source()
@@ -84,7 +83,6 @@ class Sources(Case):
         clone.change(size="64Mi")
         self.wait_for_size(clone, "64Mi")
 
-    @pytest.mark.long
     def test_killed_while_clones_are_made(self) -> None:
         """[R-SRC-3, R-RUN-1]"""
         source, source_uid = self.source()

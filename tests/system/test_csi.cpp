@@ -99,7 +99,7 @@ std::optional<v1::VolumeInUse> reported(Stream<v1::VolumesInUse>& watch, const s
 }  // namespace
 
 TEST_CASE("with lvmd-csi.socket, kubelet finds the driver and calls it [P-CSI-1, P-CSI-2]",
-          "[system]") {
+          "[.][long]") {
   const CsiInFile csi{"csi: {node-name: node-1}"};
   must("systemctl stop lvmd.service && systemctl start lvmd-csi.socket lvmd.service");
   CHECK(output_of(call(kRegistrationSocket, "pluginregistration.Registration/GetInfo"))

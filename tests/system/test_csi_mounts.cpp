@@ -19,13 +19,7 @@ bool has(const internal::MountedVolume& mount, const std::string& option) {
   return std::ranges::find(mount.options(), option) != mount.options().end();
 }
 
-}  // namespace
-
-TEST_CASE(
-    "a blank volume gets a file system when it is staged, and its root directory is open to all "
-    "[P-CSI-31, P-CSI-32, P-CSI-34]",
-    "[system]") {
-  const std::string type = GENERATE("", "ext4", "xfs", "btrfs");
+void check_first_staging(const std::string& type) {
   CAPTURE(type);
   CsiStage stage;
   const std::string name = stage.mounts.volume();
@@ -48,6 +42,20 @@ TEST_CASE(
   CHECK(mount_in(stage.run(job)).SerializeAsString() == mount.SerializeAsString());
   CHECK(mode_of(target) == "700 0 0");
   CHECK(output_of("findmnt -rn -o TARGET | grep -c '^" + target + "$'") == "1");
+}
+
+}  // namespace
+
+TEST_CASE(
+    "a blank volume gets a file system when it is staged, and its root directory is open to all "
+    "[P-CSI-31, P-CSI-32, P-CSI-34]",
+    "[system]") {
+  check_first_staging(GENERATE("", "xfs"));
+}
+
+TEST_CASE("a blank volume also gets ext4 or btrfs by name [P-CSI-31, P-CSI-32, P-CSI-34]",
+          "[.][long]") {
+  check_first_staging(GENERATE("ext4", "btrfs"));
 }
 
 TEST_CASE("a file system that is not new keeps the mode of its root directory [P-CSI-32]",

@@ -35,6 +35,7 @@ device-classes:
 """
 
 
+@pytest.mark.long
 class Erase(RecoveryCase):
     @classmethod
     def setUpClass(cls) -> None:
@@ -99,7 +100,6 @@ class Erase(RecoveryCase):
         self.assert_erased("a")
         self.assertEqual(self.free(), free)
 
-    @pytest.mark.long
     def test_a_thin_volume_does_not_wait_for_a_thick_one(self) -> None:
         """[P-ERASE-3]"""
         self.make("large", 16)
@@ -112,7 +112,6 @@ class Erase(RecoveryCase):
             self.until("lvs -o data_percent vg_n/pool | grep ' 0.00'")
         self.assert_erased("large")
 
-    @pytest.mark.long
     def test_the_free_space_is_zeroed(self) -> None:
         """[P-ERASE-6]"""
         self.make("stays")
@@ -127,7 +126,6 @@ class Erase(RecoveryCase):
         self.remove("stays", "thick")
         self.await_erasures()
 
-    @pytest.mark.long
     def test_the_free_space_beside_changes_and_a_power_cut(self) -> None:
         """[P-ERASE-3, P-ERASE-6]"""
         free = self.free() // MIB
@@ -147,7 +145,6 @@ class Erase(RecoveryCase):
         self.assert_erased("between")
         self.assertFalse(self.is_on_disk("older"))
 
-    @pytest.mark.long
     def test_volumes_of_other_programs_and_layouts(self) -> None:
         """[P-ERASE-1, P-ERASE-5]"""
         self.node.shell("modprobe -a dm-raid raid1 dm-mirror dm-writecache dm-snapshot")
@@ -166,7 +163,6 @@ class Erase(RecoveryCase):
                 self.remove(name, "thick")
                 self.assert_erased(name)
 
-    @pytest.mark.long
     def test_a_thin_volume_is_discarded_and_its_snapshot_stays(self) -> None:
         """[P-ERASE-1, P-HEALTH-9]"""
         self.create("t", "thin")
@@ -185,7 +181,6 @@ class Erase(RecoveryCase):
         self.until("lvmd health | grep 'does not zero'")
         self.node.shell("lvchange -Zy vg_n/pool")
 
-    @pytest.mark.long
     def test_recovery_uses_the_setting_at_the_time_of_the_removal(self) -> None:
         """[P-ERASE-1, P-ERASE-5, P-INTENT-1]"""
         self.node.shell("modprobe -a dm-raid raid1")
@@ -203,7 +198,6 @@ class Erase(RecoveryCase):
             self.await_recovery()
             self.assert_erased(name)
 
-    @pytest.mark.long
     def test_a_removal_while_a_pv_is_missing(self) -> None:
         """[P-ERASE-5, P-STATE-5]"""
         self.node.shell("lvcreate -q -y -L 8M -n lost vg_n /dev/mapper/pv1")
@@ -216,7 +210,6 @@ class Erase(RecoveryCase):
         self.node.run("vgextend --restoremissing vg_n /dev/mapper/pv1; vgck --updatemetadata vg_n")
         self.assert_erased("lost")
 
-    @pytest.mark.long
     def test_a_removal_while_the_metadata_area_is_full(self) -> None:
         """[P-ERASE-5, P-CREATE-10]"""
         self.make("full")
@@ -228,7 +221,6 @@ class Erase(RecoveryCase):
         self.remove("tags", "thick")
         self.assert_erased("full")
 
-    @pytest.mark.long
     def test_an_eraser_that_hangs_blocks_neither_changes_nor_a_stop(self) -> None:
         """[P-ERASE-3]"""
         self.make("slow", 16)

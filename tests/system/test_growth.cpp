@@ -35,10 +35,7 @@ std::int64_t free_in(const std::string& target) {
   return std::stoll(output_of("df --output=avail -B1 " + target + " | tail -1"));
 }
 
-}  // namespace
-
-TEST_CASE("a mounted file system grows to the size of its volume, once [P-MOUNT-16]", "[system]") {
-  const std::string type = GENERATE("ext4", "xfs", "btrfs");
+void check_growth(const std::string& type) {
   CAPTURE(type);
   MountStage stage;
   const std::string name = stage.volume();
@@ -73,6 +70,16 @@ TEST_CASE("a mounted file system grows to the size of its volume, once [P-MOUNT-
   CHECK(eventually([&] { return stage.client().unmount(unmount_of(mount.target())).ok(); }));
   static_cast<void>(mounted(stage.client(), request_for(name)));
   CHECK(stage.client().grow_file_system(growth_of(name)).response.bytes_before() == kNew);
+}
+
+}  // namespace
+
+TEST_CASE("a mounted file system grows to the size of its volume, once [P-MOUNT-16]", "[system]") {
+  check_growth("ext4");
+}
+
+TEST_CASE("xfs and btrfs grow to the size of their volume, once [P-MOUNT-16]", "[.][long]") {
+  check_growth(GENERATE("xfs", "btrfs"));
 }
 
 TEST_CASE("a read-only or unmounted file system does not grow [P-MOUNT-17]", "[.][long]") {
