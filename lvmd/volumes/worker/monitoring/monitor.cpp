@@ -68,10 +68,11 @@ void Monitor::enforce_limits() {
                         enforced ? "" : "cannot set IO limits: " + enforced.error().message);
 }
 
-void Monitor::lift_limits(const model::LogicalVolume& lv) {
-  if (const Status lifted = throttle_.lift(lv); !lifted)
-    log::warning(
-        fmt::format("cannot lift the IO limits of {}: {}", lv.path, lifted.error().message));
+cgroup::LiftedLimits Monitor::lift_limits(const model::LogicalVolume& lv) {
+  auto lifted = throttle_.lift(lv);
+  if (lifted) return std::move(*lifted);
+  log::warning(fmt::format("cannot lift the IO limits of {}: {}", lv.path, lifted.error().message));
+  return {};
 }
 
 Status Monitor::flush(const model::LogicalVolume& source, const model::DeviceState& device,

@@ -39,8 +39,9 @@ class Monitor {
   // Returns true if it has changed the group. Runs LVM only to extend a pool.
   [[nodiscard]] bool step();
 
-  // Lifts the IO limits of a volume until the next update() or step() [P-IO-3].
-  void lift_limits(const model::LogicalVolume& lv);
+  // Lifts the IO limits of a volume, until the first update() or step() after the result is
+  // destroyed [P-IO-3]. Logs a failure.
+  cgroup::LiftedLimits lift_limits(const model::LogicalVolume& lv);
 
   // Lifts the limits of a snapshot's source and flushes `device`, which is its own or its mapping.
   // Extends pools meanwhile, because the flush may fill one, and then for the freeze [P-GROW-4].

@@ -1,6 +1,9 @@
 #include "lvmd/volumes/worker/monitoring/throttle.hpp"
 
+#include <sys/sysmacros.h>
+
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
@@ -8,6 +11,13 @@
 #include "lvmd/model/ownership.hpp"
 
 namespace lvmd::volumes::worker {
+namespace {
+
+dev_t device_number(const model::DeviceState& device) {
+  return makedev(device.major, device.minor);
+}
+
+}  // namespace
 
 void Throttle::update(const model::VolumeGroup& group) {
   group_id_ = group.id;
@@ -27,21 +37,27 @@ Status Throttle::enforce() {
   if (volumes_.empty()) return {};
   cgroup::IoMax files{catalog_.io_cgroups};
   Status enforced;
-  for (auto& [id, volume] : volumes_) {
-    const auto mapped = limit_mapping(files, volume, volume.limits);
-    if (!mapped) enforced = std::unexpected(mapped.error());
-    // With limits on both devices, a request would wait twice.
-    const IoLimits limits = mapped.value_or(false) ? IoLimits{} : volume.limits;
-    if (files.has(volume.device, limits)) continue;
-    // The number may belong to another device by now.
-    ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group_id_, id));
-    volume.device = device.value_or(model::DeviceState{});
-    if (!device || !device->live_table) continue;
-    if (auto written = files.set(*device, limits); !written) enforced = std::move(written);
-  }
+  for (auto& [id, volume] : volumes_)
+    if (auto written = enforce(files, id, volume); !written) enforced = std::move(written);
   if (enforced)
     std::erase_if(volumes_, [](const auto& entry) { return entry.second.limits.is_unlimited(); });
   return enforced;
+}
+
+Status Throttle::enforce(cgroup::IoMax& files, const std::string& id, Limited& volume) const {
+  ASSIGN_OR_RETURN(const auto mapping, mapping_of(volume));
+  // With limits on both devices, a request would wait twice.
+  const IoLimits of_lv = mapping ? IoLimits{} : volume.limits;
+  if (files.has(volume.device, of_lv) && (!mapping || files.has(*mapping, volume.limits)))
+    return {};
+  // The number may belong to another device by now.
+  ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group_id_, id));
+  volume.device = device.value_or(model::DeviceState{});
+  if (!device || !device->live_table) return {};
+  const std::array numbers{device_number(*device), device_number(mapping.value_or(*device))};
+  ASSIGN_OR_RETURN(const auto lock, cgroup::lock_unless_lifted(numbers));
+  if (mapping) RETURN_IF_ERROR(files.set(*mapping, lock ? volume.limits : IoLimits{}));
+  return files.set(*device, lock ? of_lv : IoLimits{});
 }
 
 void Throttle::leave_former_cgroups() {
@@ -53,26 +69,25 @@ void Throttle::leave_former_cgroups() {
   // An error means that the cgroup or the device is gone, and the limit with it.
   for (const auto& [id, volume] : volumes_) {
     static_cast<void>(files.set(volume.device, {}));
-    static_cast<void>(limit_mapping(files, volume, {}));
+    if (const auto mapping = mapping_of(volume).value_or(std::nullopt))
+      static_cast<void>(files.set(*mapping, {}));
   }
 }
 
-Status Throttle::lift(const model::LogicalVolume& lv) const {
-  if (!volumes_.contains(lv.id) || !lv.is_active()) return {};
-  cgroup::IoMax files{catalog_.io_cgroups};
-  RETURN_IF_ERROR(files.set(*lv.device, {}));
-  RETURN_IF_ERROR(limit_mapping(files, volumes_.at(lv.id), {}));
-  return {};
+Result<cgroup::LiftedLimits> Throttle::lift(const model::LogicalVolume& lv) const {
+  if (!lv.is_active()) return cgroup::LiftedLimits{};
+  // A limit on a volume that has none in its tags is not lvmd's, and nothing would restore it.
+  return cgroup::LiftedLimits::lift(
+      volumes_.contains(lv.id) ? catalog_.io_cgroups : std::vector<std::string>{},
+      device_number(*lv.device));
 }
 
-Result<bool> Throttle::limit_mapping(cgroup::IoMax& files, const Limited& volume,
-                                     const IoLimits& limits) const {
-  if (volume.encrypted_name.empty()) return false;
+Result<std::optional<model::DeviceState>> Throttle::mapping_of(const Limited& volume) const {
+  if (volume.encrypted_name.empty()) return std::nullopt;
   ASSIGN_OR_RETURN(const auto mapping,
                    devmapper::Mapping::find(group_name_, volume.encrypted_name));
-  if (!mapping || !mapping->state().live_table) return false;
-  RETURN_IF_ERROR(files.set(mapping->state(), limits));
-  return true;
+  if (!mapping || !mapping->state().live_table) return std::nullopt;
+  return mapping->state();
 }
 
 }  // namespace lvmd::volumes::worker

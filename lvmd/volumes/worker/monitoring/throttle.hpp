@@ -1,15 +1,17 @@
 // Keeps io.max equal to the IO limits in the tags of a volume group's volumes [P-IO-2]. The kernel
 // forgets a limit with its cgroup or its device and sends no event, so the worker compares
-// regularly. That also restores a limit that a killed worker had lifted.
+// regularly. That also restores the limits that an operation had lifted.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 #include "lvmd/cgroup/io_max.hpp"
+#include "lvmd/cgroup/lifted_limits.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 
@@ -28,9 +30,9 @@ class Throttle {
   // Writes the limits that differ. After an error, continues with the other volumes.
   [[nodiscard]] Status enforce();
 
-  // Removes the limits of the volume from the kernel until the next enforce(). A suspension waits
-  // for the volume's cached data, and would otherwise stall the group [P-IO-3].
-  [[nodiscard]] Status lift(const model::LogicalVolume& lv) const;
+  // Removes the limits of the volume from the kernel, until the first enforce() after the result is
+  // destroyed [P-IO-3].
+  [[nodiscard]] Result<cgroup::LiftedLimits> lift(const model::LogicalVolume& lv) const;
 
  private:
   struct Limited {
@@ -41,10 +43,11 @@ class Throttle {
     std::string encrypted_name;
   };
 
+  [[nodiscard]] Status enforce(cgroup::IoMax& files, const std::string& id, Limited& volume) const;
+
   // Older kernels charge the writes of dm-crypt to the root cgroup, so a limit on the LV alone
-  // would have no effect. Returns false if the volume has no mapping.
-  [[nodiscard]] Result<bool> limit_mapping(cgroup::IoMax& files, const Limited& volume,
-                                           const IoLimits& limits) const;
+  // would have no effect. Returns nullopt if the volume has no mapping.
+  [[nodiscard]] Result<std::optional<model::DeviceState>> mapping_of(const Limited& volume) const;
 
   // Removes the limits from the cgroups that a reload has taken out of the configuration.
   void leave_former_cgroups();
