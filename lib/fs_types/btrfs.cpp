@@ -181,7 +181,6 @@ extern constexpr FsType kBtrfs{
         "idatacsums|ignoremetacsums|imetacsums|ignoresuperflags|isuperflags",
     // The older name "nologreplay" is deprecated since Linux 5.9.
     .no_recovery_option = "rescue=nologreplay",
-    .is_frozen_by_suspend = false,
     .is_journal_clean = btrfs::is_journal_clean,
     .set_fsid = btrfs::set_fsid,
     .measure = btrfs::measure,

@@ -92,8 +92,6 @@ struct FsType {
   bool options_need_recovery = false;
   // The option, if any, that permits a mount while a file system with the same UUID is mounted.
   std::string_view duplicate_uuid_option{};
-  // False if the kernel does not flush and freeze it when LVM suspends its volume for a snapshot.
-  bool is_frozen_by_suspend = true;
   // The `errors=` option, if any, that overrides an errors=panic setting in the superblock.
   std::string_view default_errors_option{};
 

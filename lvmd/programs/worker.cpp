@@ -22,6 +22,7 @@
 #include "lvmd/lvm/state/vg_discovery.hpp"
 #include "lvmd/volumes/worker/erasure/eraser.hpp"
 #include "lvmd/volumes/worker/service_loop.hpp"
+#include "lvmd/volumes/worker/snapshot/flusher.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -105,6 +106,7 @@ Status serve() {
        .intents = std::move(intents),
        .activated = {runtime_directory / fmt::format("{}.activated", setup.volume_group()),
                      read_boot_id()},
+       .flushes = runtime_directory / fmt::format("{}.flushes", setup.volume_group()),
        .uevents = std::move(uevents)},
       *lvm,
       {.control = std::move(control), .server = std::move(server), .signals = std::move(signals)}};
@@ -117,6 +119,8 @@ Status serve() {
 int main(int argc, char** argv) {
   if (argc > 0 && std::string_view{argv[0]} == lvmd::volumes::worker::kEraserName)
     return lvmd::volumes::worker::run_eraser({argv, static_cast<std::size_t>(argc)});
+  if (argc > 0 && std::string_view{argv[0]} == lvmd::volumes::worker::kFlusherName)
+    return lvmd::volumes::worker::run_flusher({argv, static_cast<std::size_t>(argc)});
   return lvmd::ipc::run_main(
       argc, argv,
       {.name = "lvmd-worker",

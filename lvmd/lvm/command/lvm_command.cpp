@@ -92,6 +92,11 @@ LvmCommand& LvmCommand::without_dmeventd() {
   return *this;
 }
 
+LvmCommand& LvmCommand::flushed_by_caller() {
+  is_flushed_by_caller_ = true;
+  return *this;
+}
+
 LvmCommand& LvmCommand::wiped_by_caller() {
   wipe_options_ = arguments_.size();
   return option("-W", "n").option("-Z", "n").without_udev_sync();

@@ -54,6 +54,11 @@ class LvmCommand {
   LvmCommand& without_dmeventd();
   [[nodiscard]] bool contacts_dmeventd() const { return contacts_dmeventd_; }
 
+  // Makes lvcreate suspend the source of a snapshot without a flush or a freeze, which the caller
+  // has done. Has no effect unless LvmRunner::can_skip_flush().
+  LvmCommand& flushed_by_caller();
+  [[nodiscard]] bool is_flushed_by_caller() const { return is_flushed_by_caller_; }
+
   // Makes lvcreate skip zeroing, signature wiping and the wait for udev. The caller must wipe the
   // new LV, which can contain old data. Until then, udev does not scan it (see WithoutUdevScan).
   LvmCommand& wiped_by_caller();
@@ -90,6 +95,7 @@ class LvmCommand {
   bool waits_for_udev_ = true;
   bool notifies_dbus_ = true;
   bool contacts_dmeventd_ = true;
+  bool is_flushed_by_caller_ = false;
   // The index of the first option that wiped_by_caller() added.
   std::optional<std::size_t> wipe_options_;
   std::vector<std::string> devices_;

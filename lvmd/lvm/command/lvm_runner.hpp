@@ -45,6 +45,12 @@ class LvmRunner {
   // Runs the command to completion, with LvmCommand::settings() on top of the host's lvm.conf. An
   // Error means that the command did not run. A command that ran and failed returns an LvmOutcome.
   [[nodiscard]] virtual Result<LvmOutcome> run(const LvmCommand& command) = 0;
+
+  // Returns true if run() obeys LvmCommand::flushed_by_caller(). `devices` are those that LVM may
+  // look at if it has to run for the answer.
+  [[nodiscard]] virtual bool can_skip_flush(std::span<const std::string> /*devices*/) {
+    return false;
+  }
 };
 
 // `command_prefix` is the command line that runs lvm, such as {"/usr/sbin/lvm"}. If it is empty,

@@ -76,15 +76,22 @@ void LvmSession::disable_ioctl_override() {
       "volumes itself and waits for udev, which is slower");
 }
 
+bool LvmSession::overrides_ioctl(std::span<const std::string> devices) {
+  // This command asks device-mapper for its version, and changes nothing.
+  if (ioctl_override_ == Override::kUnknown &&
+      run_as_given(LvmCommand{"version"}.only_devices(devices)) &&
+      ioctl_override_ == Override::kUnknown)
+    disable_ioctl_override();
+  return ioctl_override_ == Override::kWorks;
+}
+
 Result<LvmOutcome> LvmSession::run(const LvmCommand& command) {
-  if (!command.is_wiped_by_caller()) return run_as_given(command);
-  if (ioctl_override_ == Override::kUnknown) {
-    // This command asks device-mapper for its version, and changes nothing.
-    RETURN_IF_ERROR(run_as_given(LvmCommand{"version"}.only_devices(command.devices())));
-    if (ioctl_override_ == Override::kUnknown) disable_ioctl_override();
+  if (command.is_flushed_by_caller() && overrides_ioctl(command.devices())) {
+    const WithoutFlush flushed;
+    return run_as_given(command);
   }
-  if (ioctl_override_ == Override::kIneffective)
-    return run_as_given(LvmCommand{command}.wiped_by_lvm());
+  if (!command.is_wiped_by_caller()) return run_as_given(command);
+  if (!overrides_ioctl(command.devices())) return run_as_given(LvmCommand{command}.wiped_by_lvm());
   const WithoutUdevScan hidden;
   const unsigned flagged = ioctl_counts().flagged_resumes;
   auto outcome = run_as_given(command);

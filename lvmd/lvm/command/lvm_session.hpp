@@ -22,16 +22,20 @@ class LvmSession final : public LvmRunner {
   ~LvmSession() override;
 
   [[nodiscard]] Result<LvmOutcome> run(const LvmCommand& command) override;
+  [[nodiscard]] bool can_skip_flush(std::span<const std::string> devices) override {
+    return overrides_ioctl(devices);
+  }
 
  private:
   LvmSession() = default;
 
   [[nodiscard]] Status open_library();
   [[nodiscard]] Result<LvmOutcome> run_as_given(const LvmCommand& command);
+  [[nodiscard]] bool overrides_ioctl(std::span<const std::string> devices);
   void disable_ioctl_override();
 
   // Whether this build of the library calls lvmd's override of ioctl() (see overrides/udev.hpp). If
-  // it does not, LVM wipes new volumes itself.
+  // it does not, LVM wipes new volumes and freezes the sources of snapshots itself.
   enum class Override { kUnknown, kWorks, kIneffective };
   Override ioctl_override_ = Override::kUnknown;
   // The library handle. It is null from a command line parse error until the next run().

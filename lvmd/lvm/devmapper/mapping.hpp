@@ -21,8 +21,7 @@ class Mapping {
   // The state at the time of find().
   [[nodiscard]] const model::DeviceState& state() const { return info_.state; }
 
-  // See DmControl. Both can block on the device.
-  [[nodiscard]] Status suspend() const { return control_.suspend(number_); }
+  // See DmControl. Can block on the device.
   [[nodiscard]] Status resume() const { return control_.resume(number_); }
 
   // Removes the mapping, and so the key from the kernel. Returns false if it stays open for 2 s.

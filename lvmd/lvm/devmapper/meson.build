@@ -9,6 +9,7 @@ devmapper = static_library(
   'pv_watch.cpp',
   'target_status.cpp',
   'uevent_listener.cpp',
+  'write_errors.cpp',
   dependencies: devmapper_deps,
   kwargs: module_options,
 )

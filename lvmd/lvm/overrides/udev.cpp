@@ -47,19 +47,27 @@ namespace {
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 bool suppressed = false;
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
+bool skips_flush = false;
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables)
 thread_local IoctlCounts counts;
 
-// The kernel passes these bits to udev in the event of a resume, as DM_COOKIE.
-void add_flag(dm_ioctl& request) {
-  if ((request.flags & DM_SUSPEND_FLAG) != 0) return;
-  request.event_nr |= DM_SUBSYSTEM_UDEV_FLAG0 << DM_UDEV_FLAGS_SHIFT;
-  ++counts.flagged_resumes;
+void add_flags(dm_ioctl& request) {
+  if ((request.flags & DM_SUSPEND_FLAG) != 0) {
+    if (skips_flush) request.flags |= DM_SKIP_LOCKFS_FLAG | DM_NOFLUSH_FLAG;
+  } else if (suppressed) {
+    // The kernel passes these bits to udev in the event of a resume, as DM_COOKIE.
+    request.event_nr |= DM_SUBSYSTEM_UDEV_FLAG0 << DM_UDEV_FLAGS_SHIFT;
+    ++counts.flagged_resumes;
+  }
 }
 
 }  // namespace
 
 WithoutUdevScan::WithoutUdevScan() { suppressed = true; }
 WithoutUdevScan::~WithoutUdevScan() { suppressed = false; }
+
+WithoutFlush::WithoutFlush() { skips_flush = true; }
+WithoutFlush::~WithoutFlush() { skips_flush = false; }
 
 IoctlCounts ioctl_counts() { return counts; }
 
@@ -75,7 +83,6 @@ extern "C" __attribute__((visibility("default"))) int ioctl(int fd, unsigned lon
   void* const argument = va_arg(arguments, void*);
   va_end(arguments);
   if (_IOC_TYPE(request) == DM_IOCTL) ++lvmd::lvm::counts.device_mapper_calls;
-  if (lvmd::lvm::suppressed && request == DM_DEV_SUSPEND)
-    lvmd::lvm::add_flag(*static_cast<dm_ioctl*>(argument));
+  if (request == DM_DEV_SUSPEND) lvmd::lvm::add_flags(*static_cast<dm_ioctl*>(argument));
   return kNext(fd, request, argument);
 }

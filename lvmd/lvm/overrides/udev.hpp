@@ -1,5 +1,5 @@
-// Changes how the LVM library interacts with udev: adds a timeout to its waits for udev, and can
-// keep udev from scanning new devices. Linking this file overrides libc's semop() and ioctl().
+// Changes how the LVM library interacts with udev and device-mapper: adds a timeout to its waits
+// for udev, and flags to its requests. Linking this file overrides libc's semop() and ioctl().
 #pragma once
 
 #include <chrono>
@@ -27,6 +27,17 @@ class WithoutUdevScan {
   WithoutUdevScan(const WithoutUdevScan&) = delete;
   WithoutUdevScan& operator=(const WithoutUdevScan&) = delete;
   ~WithoutUdevScan();
+};
+
+// While this object exists, the LVM library suspends devices like `dmsetup suspend --nolockfs
+// --noflush`: the kernel writes no cached data, and does not wait for writes that need space in a
+// thin pool. LVM has no option for that. Not thread-safe. Only one object may exist.
+class WithoutFlush {
+ public:
+  WithoutFlush();
+  WithoutFlush(const WithoutFlush&) = delete;
+  WithoutFlush& operator=(const WithoutFlush&) = delete;
+  ~WithoutFlush();
 };
 
 // Counts the calls of the ioctl() override in this thread, to verify that the library uses it.

@@ -39,8 +39,7 @@ double metadata_threshold(const Autoextend& settings) {
   return std::max(settings.threshold_percent, 25.0);
 }
 
-PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target,
-                             Bytes expected) {
+PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target) {
   const LogicalVolume* const pool = group.find(target.name);
   const LogicalVolume* const data = group.find(target.name + "_tdata");
   const LogicalVolume* const metadata = group.find(target.name + "_tmeta");
@@ -61,9 +60,7 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
         "volume group (lvmctl setup --disk), or remove snapshots and volumes",
         name);
   }
-  const double data_percent = pool->usage->data_percent + 100 *
-                                                              static_cast<double>(expected.value) /
-                                                              static_cast<double>(pool->size.value);
+  const double data_percent = pool->usage->data_percent;
   if (data_percent < settings.threshold_percent) return extension;
   const Bytes limit =
       settings.max_size.value == 0 ? group.size() : minus_floor_zero(settings.max_size, pool->size);
@@ -77,15 +74,6 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
                     : "the volume group has no space beyond autoextend.reserve: add a disk (lvmctl "
                       "setup --disk)");
   return extension;
-}
-
-Bytes expected_at_freeze(const VolumeGroup& group, std::string_view pool, Bytes dirty,
-                         Bytes dirty_limit) {
-  constexpr std::uint64_t kSafetyFactor = 4;
-  std::uint64_t volumes = 0;
-  for (const LogicalVolume& lv : group.logical_volumes)
-    if (lv.pool == pool && lv.writable && lv.is_active()) volumes += lv.size.value;
-  return {std::min({kSafetyFactor * dirty.value, dirty_limit.value, volumes})};
 }
 
 std::vector<const ThinPoolTarget*> autoextended_pools(const ClassCatalog& catalog,

@@ -18,14 +18,8 @@ struct PoolExtension {
 };
 
 // Returns the next extension of the pool, which is empty if the pool needs none, is inactive, or
-// has no autoextend settings. `expected` counts as used data space.
-[[nodiscard]] PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target,
-                                           Bytes expected = {});
-
-// Estimates the data that the freeze for a snapshot writes to `pool` [P-GROW-4]. `dirty` is the
-// recent size of the host's dirty page cache, and `dirty_limit` is the kernel's limit for it.
-[[nodiscard]] Bytes expected_at_freeze(const VolumeGroup& group, std::string_view pool, Bytes dirty,
-                                       Bytes dirty_limit);
+// has no autoextend settings.
+[[nodiscard]] PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target);
 
 // Returns the pools of the group that have autoextend settings. The pointers point into `catalog`.
 [[nodiscard]] std::vector<const ThinPoolTarget*> autoextended_pools(const ClassCatalog& catalog,

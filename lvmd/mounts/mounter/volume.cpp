@@ -16,6 +16,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/lvm/devmapper/mapping.hpp"
+#include "lvmd/lvm/devmapper/write_errors.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
@@ -97,6 +98,7 @@ Result<OpenVolume> open_logical_volume(const internal::VolumeDevice& device) {
     return not_active(volume, found ? fmt::format("that device is volume {}/{}",
                                                   found->volume_group, found->volume)
                                     : std::string{"that device is not a logical volume"});
+  devmapper::forget_write_errors_if_unused(volume.fd.get(), filesystem::to_dev_t(volume.number));
   int read_only = 0;
   if (::ioctl(volume.fd.get(), BLKROGET, &read_only) == 0 && read_only != 0)
     volume.read_only = true;

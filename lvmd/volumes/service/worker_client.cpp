@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "lib/base/failpoint.hpp"
@@ -27,6 +29,14 @@ ChangeResult outcome_of(const internal::WorkerReply& reply) {
       break;
   }
   return fail(Code::kInternal, "the worker's reply contains neither a result nor an error");
+}
+
+std::set<std::string_view> volumes_named_by(const internal::WorkerRequest& request) {
+  std::set<std::string_view> names{request.create().name(),     request.snapshot().name(),
+                                   request.snapshot().source(), request.resize().name(),
+                                   request.remove().name(),     request.tags().name()};
+  names.erase("");
+  return names;
 }
 
 }  // namespace
@@ -104,7 +114,8 @@ Status WorkerClient::check_disks(const std::optional<RunningStep>& observer) con
   const auto now = monotonic_now();
   if (observer && observer->is_stuck(now)) return stuck(observer->what, observer->since);
   // If the disk hangs while the observer queries LVM, it reports the VG as unavailable instead.
-  if (!queue_.empty() && now - queue_.front().sent > kStuckAfter)
+  if (!queue_.empty() && queue_.front().stage != Stage::kQueued &&
+      now - queue_.front().sent > kStuckAfter)
     return read_model_.check_available(volume_group_);
   return {};
 }
@@ -117,7 +128,7 @@ void WorkerClient::fail_calls_if_disk_hangs() {
   std::vector<Callback> waiters;
   for (Change& change : queue_)
     std::ranges::move(std::exchange(change.waiters, {}), std::back_inserter(waiters));
-  queue_.resize(1);
+  std::erase_if(queue_, [](const Change& change) { return change.stage == Stage::kQueued; });
   responds.error().message +=
       fmt::format("; {} may still take effect: repeat the call later", queue_.front().what);
   lock.unlock();
@@ -137,8 +148,9 @@ Status WorkerClient::check_ready() const {
   if (const auto step = step_.current(); step && now - step->since > kStuckAfter)
     return stuck(step->what, step->since);
   // A worker reports no step while it reads the VG before or after its commands.
-  if (!queue_.empty() && !step_.current() && now - queue_.front().sent > kStuckAfter)
-    return stuck(queue_.front().what, queue_.front().sent);
+  if (const Change* const change = running();
+      change != nullptr && !step_.current() && now - change->sent > kStuckAfter)
+    return stuck(change->what, change->sent);
   if (queue_.size() >= kMaxQueuedChanges)
     return fail(Code::kUnavailable,
                 "{} changes of volume group {} are queued, which is the limit: try again later",
@@ -175,19 +187,44 @@ void WorkerClient::submit(internal::WorkerRequest request, std::string what, Cal
   change.request = std::move(request);
   change.waiters.push_back(std::move(done));
   change.submitted = monotonic_now();
-  if (queue_.size() == 1) send_first();
+  send_next();
 }
 
-void WorkerClient::send_first() {
-  queue_.front().sent = monotonic_now();
-  metrics_.record_queue_wait(volume_group_, queue_.front().sent - queue_.front().submitted);
-  if (const auto sent = channel_.send(queue_.front().request); !sent) {
-    log::warning(fmt::format("{} could not be sent to the worker: {}", queue_.front().what,
-                             sent.error().message),
-                 {{log::kVg, volume_group_}});
-    // The reading thread sees the end of the channel and fails all changes.
-    channel_.shutdown();
+const WorkerClient::Change* WorkerClient::running() const {
+  const auto change = std::ranges::find(queue_, Stage::kRunning, &Change::stage);
+  return change == queue_.end() ? nullptr : &*change;
+}
+
+bool WorkerClient::send_next() {
+  if (running() != nullptr) return false;
+  std::set<std::string_view> earlier;
+  for (Change& change : queue_) {
+    // merge() leaves behind the names that an earlier change has too.
+    std::set<std::string_view> shared = volumes_named_by(change.request);
+    earlier.merge(shared);
+    if (change.stage != Stage::kQueued || !shared.empty()) continue;
+    change.stage = Stage::kRunning;
+    change.sent = monotonic_now();
+    metrics_.record_queue_wait(volume_group_, change.sent - change.submitted);
+    if (const auto sent = channel_.send(change.request); !sent) {
+      log::warning(
+          fmt::format("{} could not be sent to the worker: {}", change.what, sent.error().message),
+          {{log::kVg, volume_group_}});
+      // The reading thread sees the end of the channel and fails all changes.
+      channel_.shutdown();
+    }
+    return true;
   }
+  return false;
+}
+
+void WorkerClient::handle_postponement(std::uint64_t id) {
+  std::unique_lock lock{mutex_};
+  for (Change& change : queue_)
+    if (change.request.id() == id) change.stage = Stage::kPostponed;
+  const bool begins_next = send_next();
+  lock.unlock();
+  if (begins_next) callbacks_.change_begun();
 }
 
 void WorkerClient::read_events() {
@@ -212,6 +249,8 @@ void WorkerClient::handle(const internal::WorkerEvent& event) {
   switch (event.event_case()) {
     case internal::WorkerEvent::kReply:
       return handle_reply(event.reply());
+    case internal::WorkerEvent::kPostponed:
+      return handle_postponement(event.postponed());
     case internal::WorkerEvent::kState:
       return apply_state(event.state());
     case internal::WorkerEvent::kHidden:
@@ -250,7 +289,7 @@ void WorkerClient::recover() {
   internal::WorkerRequest request;
   request.mutable_recover();
   const std::lock_guard lock{mutex_};
-  if (!attached_ || !queue_.empty()) return;
+  if (!attached_ || running() != nullptr) return;
   // If the worker has exited, its replacement recovers at startup.
   static_cast<void>(channel_.send(request));
 }
@@ -285,15 +324,16 @@ void WorkerClient::handle_reply(const internal::WorkerReply& reply) {
   bool begins_next = false;
   {
     const std::lock_guard lock{mutex_};
-    if (queue_.empty() || queue_.front().request.id() != reply.id()) {
+    const auto change =
+        std::ranges::find(queue_, reply.id(), [](const Change& each) { return each.request.id(); });
+    if (change == queue_.end() || change->stage == Stage::kQueued) {
       log::error(fmt::format("dropped the worker's reply to unknown request {}", reply.id()),
                  {{log::kVg, volume_group_}});
       return;
     }
-    waiters = std::move(queue_.front().waiters);
-    queue_.pop_front();
-    begins_next = !queue_.empty();
-    if (begins_next) send_first();
+    waiters = std::move(change->waiters);
+    queue_.erase(change);
+    begins_next = send_next();
   }
   if (begins_next) callbacks_.change_begun();
   const ChangeResult outcome = outcome_of(reply);

@@ -1,5 +1,6 @@
 // The server's connection to a worker, the process that runs the LVM commands for one volume group
-// (VG). The client queues change requests and sends them to the worker one at a time.
+// (VG). The client queues change requests and sends them to the worker one at a time. While the
+// worker has postponed a change, those of other volumes pass it [P-RUN-1].
 #pragma once
 
 #include <chrono>
@@ -72,7 +73,7 @@ class WorkerClient {
   [[nodiscard]] internal::ErasureProgress erasure() const;
 
   // If a disk of the VG hangs, fails all pending calls with Unavailable [P-STATE-8]. The worker
-  // continues the change that it has already received. The other changes are dropped.
+  // continues the changes that it has already received. The other changes are dropped.
   void fail_calls_if_disk_hangs();
 
   // Asks the worker to finish interrupted changes, because the VG has become usable. Does nothing
@@ -86,14 +87,16 @@ class WorkerClient {
   void submit(internal::WorkerRequest request, std::string what, Callback done);
 
  private:
+  enum class Stage { kQueued, kRunning, kPostponed };
   struct Change {
     std::string key;
     std::string what;
     internal::WorkerRequest request;
     std::vector<Callback> waiters;
     MonotonicTime submitted;
-    // When the change was sent to the worker. Set only for the first entry of the queue.
+    // When the change was sent to the worker.
     MonotonicTime sent;
+    Stage stage = Stage::kQueued;
   };
 
   void read_events();
@@ -103,7 +106,11 @@ class WorkerClient {
   void apply_hidden(const internal::HiddenVolumes& hidden);
   void end_step();
   void fail_all(const std::string& cause);
-  void send_first();
+  void handle_postponement(std::uint64_t id);
+  // Returns the change that occupies the worker, or nullptr.
+  [[nodiscard]] const Change* running() const;
+  // Sends the oldest change that can run now. Returns false if there is none.
+  bool send_next();
   // Returns the error for a change that was still pending when the channel closed.
   [[nodiscard]] Error interrupted_error(const Change& change, const std::string& cause) const;
   [[nodiscard]] Status check_ready() const;
@@ -121,7 +128,7 @@ class WorkerClient {
   bool attached_ = false;
   // Set by end().
   std::optional<Error> ended_;
-  // Only the first entry has been sent. The worker reads its channel only between changes, so
+  // At most one entry is running. The worker reads its channel only between changes, so
   // sending more could block.
   std::deque<Change> queue_;
   std::uint64_t last_id_ = 0;

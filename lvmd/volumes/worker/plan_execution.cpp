@@ -2,9 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <functional>
-#include <thread>
 #include <type_traits>
 #include <utility>
 
@@ -22,15 +20,6 @@
 #include "lvmd/volumes/worker/volume_group_worker.hpp"
 
 namespace lvmd::volumes::worker {
-namespace {
-
-// After this time, the health check names the flush before a snapshot.
-constexpr std::chrono::seconds kFlushTimeout{60};
-
-constexpr int kLockAttempts = 100;
-constexpr std::chrono::milliseconds kLockPause{50};
-
-}  // namespace
 
 Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) {
   const Intent& intent = plan.intent;
@@ -41,14 +30,13 @@ Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) 
     RETURN_IF_ERROR(prepare_removal(intents_, *state.group, *before, intent.erase));
   }
   if (intent.kind == Intent::Kind::kResize) monitor_.lift_limits(*before);
-  ASSIGN_OR_RETURN(auto mapping, flush_source(plan, state));
   RETURN_IF_ERROR(begin(intent));
   failpoint("worker.begun");
   Status done;
   if (intent.kind == Intent::Kind::kRemove) {
     done = execute_removal(plan, *before, state);
   } else {
-    done = run_commands(plan, std::move(mapping));
+    done = run_commands(plan, *state.group);
     if (!done) done = std::unexpected(explain(*state.group, plan, std::move(done.error())));
     state = group_.read();
     if (done) done = finish(intent, before, state);
@@ -66,53 +54,27 @@ Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) 
   return done;
 }
 
-Result<std::optional<devmapper::Mapping>> VolumeGroupWorker::flush_source(const Plan& plan,
-                                                                          model::VgState& state) {
-  const model::LogicalVolume* const found = state.group->find(plan.flushed_volume);
-  if (found == nullptr || !found->is_active()) return std::nullopt;
-  const model::LogicalVolume source = *found;
-  std::optional<devmapper::Mapping> mapping;
-  if (model::format_of(source.tags).encrypted) {
-    ASSIGN_OR_RETURN(mapping, devmapper::Mapping::find(volume_group_, source.name));
-    // A mapping that somebody else has suspended stays suspended.
-    if (mapping && (mapping->state().suspended || !mapping->state().live_table))
-      return std::nullopt;
-  }
-  const auto flushing = executor_.report_step("syncfs", source.name, kFlushTimeout);
-  RETURN_IF_ERROR(monitor_.flush(source, mapping ? mapping->state() : *source.device, state));
-  RETURN_IF_ERROR(state.group);
-  return mapping;
-}
-
-Status VolumeGroupWorker::run_commands(const Plan& plan,
-                                       std::optional<devmapper::Mapping> mapping) {
-  if (mapping) {
-    // The volume's users must not wait for the lock too.
-    for (int attempt = 0;; ++attempt) {
-      ASSIGN_OR_RETURN(const auto lock, group_.try_lock_vg());
-      if (lock) break;
-      if (attempt == kLockAttempts)
-        return fail(Code::kAborted, "another process holds the lock of volume group {}: try again",
-                    volume_group_)
-            .because(reason::kVolumeGroupLocked);
-      std::this_thread::sleep_for(kLockPause);
-    }
-    const auto suspending =
-        executor_.report_step("dmsetup suspend", plan.flushed_volume, kFlushTimeout);
-    if (const Status suspended = mapping->suspend(); !suspended)
-      return fail(suspended.error().code,
-                  "cannot freeze volume {} for its snapshot: {}. If its file system is frozen "
-                  "already, thaw it with `fsfreeze --unfreeze`",
-                  plan.flushed_volume, suspended.error().message);
-    failpoint("worker.frozen");
-  }
+Status VolumeGroupWorker::run_commands(const Plan& plan, const model::VolumeGroup& group) {
+  const model::LogicalVolume* source = group.find(plan.intent.ownership.source);
   for (const lvm::LvmCommand& command : plan.commands) {
-    const Status done = executor_.run(command);
+    const Status done = source != nullptr ? take_snapshot(command, *std::exchange(source, nullptr))
+                                          : executor_.run(command);
     failpoint("worker.ran");
-    if (mapping) RETURN_IF_ERROR(std::exchange(mapping, std::nullopt)->resume());
     RETURN_IF_ERROR(done);
   }
   return {};
+}
+
+Status VolumeGroupWorker::take_snapshot(lvm::LvmCommand command,
+                                        const model::LogicalVolume& source) {
+  const bool lvm_flushes = flushes_.needs_freeze(source.name) || !executor_.can_skip_flush();
+  if (!lvm_flushes) command.flushed_by_caller();
+  const Status taken = executor_.run(command);
+  const Status consistent = flushes_.release(source);
+  RETURN_IF_ERROR(taken);
+  // LVM ignores the errors of its flush. Nothing has extended the pool since then [P-SNAP-15].
+  if (lvm_flushes) RETURN_IF_ERROR(check_not_full(source.pool));
+  return consistent;
 }
 
 Status VolumeGroupWorker::sync_device_size(const std::string& volume, model::VgState& state) {

@@ -8,11 +8,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <utility>
 
-#include "lib/base/failpoint.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/this_process.hpp"
@@ -45,12 +43,6 @@ using std::chrono_literals::operator""ms;
 // The timeout for the server's acknowledgement, which normally takes milliseconds.
 constexpr std::chrono::seconds kAckTimeout{5};
 
-internal::HiddenVolumes to_message(const std::vector<std::string>& hidden) {
-  internal::HiddenVolumes message;
-  message.mutable_names()->Assign(hidden.begin(), hidden.end());
-  return message;
-}
-
 }  // namespace
 
 ServiceLoop::ServiceLoop(VolumeGroupWorker::Setup setup, lvm::LvmRunner& lvm, Channels channels)
@@ -76,22 +68,26 @@ Status ServiceLoop::run() {
 
 Result<ServiceLoop::Next> ServiceLoop::next_event() {
   if (worker_.monitor().due() == 0ms && worker_.monitor().step()) RETURN_IF_ERROR(report());
+  worker_.flushes().step();
+  // A postponed change goes first, because its source may be frozen.
+  if (continue_postponed() == Next::kStop) return Next::kStop;
   if (!deferred_.empty()) {
     const internal::WorkerRequest request = std::move(deferred_.front());
     deferred_.pop_front();
     return handle(request);
   }
-  std::array<pollfd, 4> polled{{
+  std::vector<pollfd> polled{
       {.fd = channels_.control.fd(), .events = POLLIN, .revents = 0},
       {.fd = channels_.server.fd(), .events = POLLIN, .revents = 0},
       {.fd = worker_.uevents_fd(), .events = POLLIN, .revents = 0},
       {.fd = channels_.signals.get(), .events = POLLIN, .revents = 0},
-  }};
+  };
+  worker_.flushes().add_descriptors(polled);
   const auto due = worker_.due();
   int timeout = poll_timeout(due);
-  if (const auto check = worker_.monitor().due();
-      check && (timeout < 0 || check->count() < timeout))
-    timeout = static_cast<int>(check->count());
+  for (const auto& check : {worker_.monitor().due(), postponed_due()})
+    if (check && (timeout < 0 || check->count() < timeout))
+      timeout = static_cast<int>(check->count());
   if (::poll(polled.data(), polled.size(), timeout) < 0) {
     if (errno == EINTR) return Next::kContinue;
     return fail_errno(errno, "poll");
@@ -196,23 +192,7 @@ Result<ServiceLoop::Next> ServiceLoop::handle(const internal::WorkerRequest& req
   }
   postpone_trim();
   if (request.has_recover()) return on_recover();
-  ChangeOutcome outcome = execute(request);
-  worker_.monitor().update(outcome.state);
-  internal::WorkerEvent event;
-  internal::WorkerReply& reply = *event.mutable_reply();
-  reply.set_id(request.id());
-  if (!outcome.volume)
-    *reply.mutable_error() = ipc::to_proto(outcome.volume.error());
-  else if (*outcome.volume)
-    *reply.mutable_volume() = ipc::to_proto(**outcome.volume);
-  else
-    reply.mutable_removed();
-  *reply.mutable_state() = states_.write(std::move(outcome.state));
-  *reply.mutable_hidden() = to_message(worker_.hidden());
-  // If the server has ended meanwhile, the change is done and the reply is dropped.
-  if (!channels_.server.send(event)) return Next::kStop;
-  failpoint("worker.replied");
-  return Next::kContinue;
+  return begin_change(request);
 }
 
 Result<ServiceLoop::Next> ServiceLoop::on_recover() {
@@ -221,58 +201,6 @@ Result<ServiceLoop::Next> ServiceLoop::on_recover() {
   if (!worker_.group().refresh_access()) return Next::kContinue;
   RETURN_IF_ERROR(report());
   return Next::kContinue;
-}
-
-ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
-  const auto caller = request.unprivileged() ? model::Caller::kUnprivileged : model::Caller::kRoot;
-  switch (request.call_case()) {
-    case internal::WorkerRequest::kCreate: {
-      const auto& call = request.create();
-      return worker_.create({.name = call.name(),
-                             .device_class = call.device_class(),
-                             .option_class = call.option_class(),
-                             .tags = {call.tags().begin(), call.tags().end()},
-                             .size = {call.size_bytes()},
-                             .mutable_tags = {call.marks().begin(), call.marks().end()}},
-                            caller);
-    }
-    case internal::WorkerRequest::kSnapshot: {
-      const auto& call = request.snapshot();
-      return worker_.snapshot({.name = call.name(),
-                               .device_class = call.device_class(),
-                               .source = call.source(),
-                               .access_type = call.access_type(),
-                               .tags = {call.tags().begin(), call.tags().end()},
-                               .size = {call.size_bytes()},
-                               .mutable_tags = {call.marks().begin(), call.marks().end()}},
-                              caller);
-    }
-    case internal::WorkerRequest::kResize:
-      return worker_.resize({.name = request.resize().name(),
-                             .device_class = request.resize().device_class(),
-                             .size = {request.resize().size_bytes()}},
-                            caller);
-    case internal::WorkerRequest::kRemove:
-      return worker_.remove(
-          {.name = request.remove().name(), .device_class = request.remove().device_class()},
-          caller);
-    case internal::WorkerRequest::kTags: {
-      const auto& call = request.tags();
-      return worker_.change_tags({.name = call.name(),
-                                  .device_class = call.device_class(),
-                                  .add = {call.add().begin(), call.add().end()},
-                                  .remove = {call.remove().begin(), call.remove().end()},
-                                  .replace = {call.replace().begin(), call.replace().end()},
-                                  .only_if_blank = call.if_blank()},
-                                 caller);
-    }
-    case internal::WorkerRequest::kHiddenAcknowledged:
-    case internal::WorkerRequest::kRecover:
-    case internal::WorkerRequest::CALL_NOT_SET:
-      break;
-  }
-  return {.volume = fail(Code::kInvalidArgument, "worker request has no operation"),
-          .state = worker_.group().read()};
 }
 
 Status ServiceLoop::send_state(model::VgState state) {
@@ -319,7 +247,7 @@ void ServiceLoop::erasure_changed(const std::string& text, std::uint64_t remaini
 
 Status ServiceLoop::send_hidden(const std::vector<std::string>& volumes) {
   internal::WorkerEvent event;
-  *event.mutable_hidden() = to_message(volumes);
+  event.mutable_hidden()->mutable_names()->Assign(volumes.begin(), volumes.end());
   ++unacknowledged_;
   return channels_.server.send(event);
 }

@@ -3,6 +3,9 @@
 // The loop handles the requests of lvmd-server and runs background work between them. Before each
 // request, it reads the newest configuration from the supervisor, lvmd's parent process.
 //
+// A change that has to wait for a flush or for space in a pool is postponed. The server then sends
+// the next change of other volumes, and the loop repeats the postponed one until it is done.
+//
 // LVM commits a new volume before the volume is wiped, so clients must not see it yet. The loop
 // sends the volume's name to the server before the LVM command and waits at most 5 s for an
 // acknowledgement. The server hides the volume until it receives the response.
@@ -12,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <filesystem>
+#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -53,6 +57,16 @@ class ServiceLoop final : private WorkerEventSink {
 
  private:
   enum class Next { kContinue, kStop };
+  using Clock = std::chrono::steady_clock;
+  struct Change {
+    internal::WorkerRequest request;
+    Clock::time_point since = Clock::now();
+    Clock::time_point retry_at{};
+    bool awaits_flush = false;
+    // Set for a snapshot that is taken, and whose source is being thawed.
+    std::optional<Result<std::optional<model::LogicalVolume>>> result{};
+  };
+
   [[nodiscard]] Result<Next> next_event();
   [[nodiscard]] Result<Next> on_control();
   [[nodiscard]] Result<Next> drain_control();
@@ -62,6 +76,15 @@ class ServiceLoop final : private WorkerEventSink {
   [[nodiscard]] Result<Next> handle(const internal::WorkerRequest& request);
   // Handles the server's notification that the VG has become usable.
   [[nodiscard]] Result<Next> on_recover();
+  [[nodiscard]] Next begin_change(const internal::WorkerRequest& request);
+  [[nodiscard]] bool is_due(const Change& change);
+  // Returns the time until a postponed change or a flusher needs attention, or nullopt.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> postponed_due();
+  // Advances at most one postponed change, so that they cannot starve the other work.
+  [[nodiscard]] Next continue_postponed();
+  // Returns nullopt if the change has to wait.
+  [[nodiscard]] std::optional<ChangeOutcome> advance(Change& change);
+  [[nodiscard]] Next reply(const internal::WorkerRequest& request, ChangeOutcome outcome);
   [[nodiscard]] ChangeOutcome execute(const internal::WorkerRequest& request);
   [[nodiscard]] Status send_state(model::VgState state);
   // Returns the timeout for poll(2) in milliseconds, or -1 for no timeout.
@@ -88,6 +111,7 @@ class ServiceLoop final : private WorkerEventSink {
   VolumeGroupWorker worker_;
   // Requests that arrived while hidden_changed() waited for an acknowledgement.
   std::deque<internal::WorkerRequest> deferred_;
+  std::list<Change> postponed_;
   // The time of the next trim(). Empty if none is scheduled.
   std::optional<std::chrono::steady_clock::time_point> trim_due_;
   // The number of lists of hidden volumes that the server has not acknowledged.

@@ -9,7 +9,9 @@
 
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
+#include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/health.hpp"
 #include "lvmd/volumes/worker/execution/event_sink.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/checks.hpp"
@@ -25,6 +27,11 @@ ChangeOutcome failed(Error error, model::VgState state) {
       error.message +=
           fmt::format(". {} bytes are being erased and will be free later", size.value);
   return {.volume = std::unexpected(std::move(error)), .state = std::move(state)};
+}
+
+ChangeOutcome postponed(Error error, model::VgState state) {
+  return {
+      .volume = std::unexpected(std::move(error)), .state = std::move(state), .is_postponed = true};
 }
 
 std::string_view source_of(const SnapshotRequest& request) { return request.source; }
@@ -55,7 +62,8 @@ VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEve
       erasures_(catalog_, intents_, group_, executor_, events,
                 std::bind_front(&VolumeGroupWorker::remove_erased, this)),
       monitor_(catalog_, group_, executor_, recovery_,
-               std::bind_front(&VolumeGroupWorker::execute_plan, this)) {}
+               std::bind_front(&VolumeGroupWorker::execute_plan, this)),
+      flushes_(std::move(setup.flushes), executor_, monitor_, recovery_) {}
 
 std::optional<std::chrono::milliseconds> VolumeGroupWorker::due() const {
   std::optional<std::chrono::milliseconds> first;
@@ -128,7 +136,9 @@ ChangeOutcome VolumeGroupWorker::change_tags(const TagsRequest& request, model::
 template <typename Request>
 ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request& request,
                                         model::Caller caller) {
-  limit_backlog(request.name, executor_);
+  const std::string source{source_of(request)};
+  // A frozen file system must not wait for udev.
+  if (!flushes_.has_begun(source)) limit_backlog(request.name, executor_);
   if (!recovery_.is_done()) recover();
   model::VgState state = group_.read();
   const Status reclaimed = state.group ? erasures_.reclaim_and_schedule(state) : Status{};
@@ -136,8 +146,7 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
     Error why = state.group.error();
     return failed(std::move(why), std::move(state));
   }
-  if (auto permitted = check_caller(caller, *state.group, request.name, source_of(request));
-      !permitted)
+  if (auto permitted = check_caller(caller, *state.group, request.name, source); !permitted)
     return failed(permitted.error(), std::move(state));
   // A removal or another expansion supersedes an incomplete expansion.
   const auto& open = intents_.open_intents();
@@ -151,7 +160,17 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
     if (auto recovered = check_recovered(volume); !recovered)
       return failed(recovered.error(), std::move(state));
   const auto plan = planner(*state.group, catalog_, request);
-  if (!plan) return failed(plan.error(), std::move(state));
+  if (!plan) return fail_or_postpone(plan.error(), request.device_class, std::move(state));
+  if (plan->intent.kind == Intent::Kind::kSnapshot) {
+    const auto ready = flushes_.prepare(*state.group, *state.group->find(source));
+    if (!ready) return failed(ready.error(), std::move(state));
+    if (!*ready)
+      return postponed(
+          make_error(Code::kAborted,
+                     "the cached data of source_volume {} is still being written: try again",
+                     source),
+          std::move(state));
+  }
   if ((std::is_same_v<Request, CreateRequest> || std::is_same_v<Request, ResizeRequest>) &&
       !reclaimed && !plan->commands.empty() && pool_of(catalog_, request.device_class).empty())
     return failed(reclaimed.error(), std::move(state));
@@ -163,7 +182,10 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
   // A failure does not undo the removal: the next step of the erasures reports and retries it.
   if (plan->intent.erase != model::Erase::kNone && state.group)
     static_cast<void>(erasures_.reclaim_and_schedule(state));
-  if (!done) return failed(done.error(), std::move(state));
+  if (!done) {
+    flushes_.forget(source);
+    return fail_or_postpone(done.error(), request.device_class, std::move(state));
+  }
   if (supersedes) recover();
   const auto lv = find_in(state, request.name);
   if (!lv) return failed(lv.error(), std::move(state));
@@ -172,12 +194,39 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
   return {.volume = std::move(volume), .state = std::move(state)};
 }
 
+ChangeOutcome VolumeGroupWorker::fail_or_postpone(Error error, std::string_view device_class,
+                                                  model::VgState state) {
+  const auto* const pool = find_in(state, pool_of(catalog_, device_class)).value_or(nullptr);
+  if (error.reason == reason::kNotEnoughSpace && pool != nullptr &&
+      model::is_out_of_data_space(*pool) && monitor_.will_extend(*state.group, pool->name))
+    return postponed(std::move(error), std::move(state));
+  return failed(std::move(error), std::move(state));
+}
+
+bool VolumeGroupWorker::is_waiting(const std::string& device_class,
+                                   const std::string& source) const {
+  return flushes_.is_flushing(source) &&
+         !monitor_.is_full(std::string{pool_of(catalog_, device_class)});
+}
+
+Status VolumeGroupWorker::check_not_full(const std::string& pool) {
+  if (!monitor_.is_full(pool)) return {};
+  const model::VgState state = group_.read();
+  RETURN_IF_ERROR(state.group);
+  return model::check_pool_space(*state.group, {.name = pool});
+}
+
 Error VolumeGroupWorker::explain(const model::VolumeGroup& group, const Plan& plan, Error error) {
   if (error.code != Code::kInternal) return error;
   // LVM allocates space before it writes metadata, so a test run does not find a full metadata
   // area.
   if (const auto fits = model::check_metadata_space(group, plan.metadata_increase); !fits)
     return fits.error();
+  // LVM creates nothing in a pool that has filled since the plan.
+  if (const Status space =
+          check_not_full(std::string{pool_of(catalog_, plan.intent.ownership.device_class)});
+      !space && space.error().code == Code::kResourceExhausted)
+    return space.error();
   // If a test run of the command succeeds, the group has the space.
   const auto is_refused = [&](const lvm::LvmCommand& command) {
     return !executor_.accepts(lvm::LvmCommand{command}.flag("--test"));

@@ -12,7 +12,6 @@
 
 #include "lib/base/result.hpp"
 #include "lvmd/lvm/command/lvm_runner.hpp"
-#include "lvmd/lvm/devmapper/mapping.hpp"
 #include "lvmd/lvm/devmapper/uevent_listener.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/membership.hpp"
@@ -26,6 +25,7 @@
 #include "lvmd/volumes/worker/plan/plan.hpp"
 #include "lvmd/volumes/worker/recovery/recovery.hpp"
 #include "lvmd/volumes/worker/recovery/repair.hpp"
+#include "lvmd/volumes/worker/snapshot/flushes.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -34,9 +34,12 @@ struct ChangeOutcome {
   // The volume after the change. Empty after a removal.
   Result<std::optional<model::LogicalVolume>> volume;
   model::VgState state;
+  // If true, `volume` is an error that is expected to end, such as a flush that still runs or a
+  // full pool that will grow. The caller should repeat the request when is_waiting() is false.
+  bool is_postponed = false;
 };
 
-// Not thread-safe. Requests are synchronous and idempotent.
+// Not thread-safe. Requests are idempotent, and none waits for the cached data of a volume.
 class VolumeGroupWorker {
  public:
   struct Setup {
@@ -49,6 +52,8 @@ class VolumeGroupWorker {
     IntentLog intents;
     // Records whether the VG's volumes have been activated since the host booted.
     BootFlag activated;
+    // The directory for the records of flushers.
+    std::filesystem::path flushes;
     devmapper::UeventListener uevents;
   };
   VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEventSink& events);
@@ -76,6 +81,10 @@ class VolumeGroupWorker {
   [[nodiscard]] GroupReader& group() { return group_; }
   // The periodic duties. They go ahead of requests.
   [[nodiscard]] Monitor& monitor() { return monitor_; }
+  // The caller must call forget() for the source of each snapshot before it responds.
+  [[nodiscard]] Flushes& flushes() { return flushes_; }
+  // Returns true if a postponed snapshot would only be postponed again. Reads no disk.
+  [[nodiscard]] bool is_waiting(const std::string& device_class, const std::string& source) const;
 
   // Returns the incomplete volumes, which clients must not see.
   [[nodiscard]] std::vector<std::string> hidden() const { return intents_.hidden(); }
@@ -102,14 +111,14 @@ class VolumeGroupWorker {
   template <typename Request>
   [[nodiscard]] ChangeOutcome change(Planner<Request> planner, const Request& request,
                                      model::Caller caller);
+  // Returns the outcome for a request of this class that has failed with `error`.
+  [[nodiscard]] ChangeOutcome fail_or_postpone(Error error, std::string_view device_class,
+                                               model::VgState state);
   // Executes a plan that has commands. Updates `state` to the state after the change.
   [[nodiscard]] Status execute_plan(const Plan& plan, model::VgState& state);
-  // Flushes the source of a snapshot, and returns its mapping if it has one.
-  [[nodiscard]] Result<std::optional<devmapper::Mapping>> flush_source(const Plan& plan,
-                                                                       model::VgState& state);
-  // Runs the commands. LVM does not freeze a file system above dm-crypt, so the first command runs
-  // while `mapping` is suspended [P-CRYPT-5].
-  [[nodiscard]] Status run_commands(const Plan& plan, std::optional<devmapper::Mapping> mapping);
+  [[nodiscard]] Status run_commands(const Plan& plan, const model::VolumeGroup& group);
+  // Runs lvcreate for a source that Flushes has prepared, and starts its thaw.
+  [[nodiscard]] Status take_snapshot(lvm::LvmCommand command, const model::LogicalVolume& source);
   // Like execute_plan(), for a plan that is a single LVM commit and needs no intent.
   [[nodiscard]] Status commit(const Plan& plan, model::VgState& state);
   [[nodiscard]] Status execute_removal(const Plan& plan, const model::LogicalVolume& lv,
@@ -123,6 +132,8 @@ class VolumeGroupWorker {
   // Loads the volume's size from LVM's metadata into the kernel if the two differ.
   [[nodiscard]] Status sync_device_size(const std::string& volume, model::VgState& state);
 
+  // Returns ResourceExhausted if the thin pool is out of data space now.
+  [[nodiscard]] Status check_not_full(const std::string& pool);
   // Returns a more specific error than `error` if LVM failed for lack of data or metadata space.
   [[nodiscard]] Error explain(const model::VolumeGroup& group, const Plan& plan, Error error);
   // Rolls back a failed creation, or updates the kernel to what LVM has committed. Returns `cause`,
@@ -150,6 +161,7 @@ class VolumeGroupWorker {
   Repair repair_;
   Erasures erasures_;
   Monitor monitor_;
+  Flushes flushes_;
 };
 
 }  // namespace lvmd::volumes::worker

@@ -1,19 +1,14 @@
 #include "lvmd/volumes/worker/execution/device_checks.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <chrono>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "lib/base/reason.hpp"
-#include "lib/base/unique_fd.hpp"
-#include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/content/signatures.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
@@ -90,25 +85,6 @@ Status check_blank(const model::LogicalVolume& lv) {
   if (!found) return {};
   return fail(Code::kFailedPrecondition, "volume {} is not blank: {}", lv.name, found->reason)
       .because(reason::kVolumeNotBlank);
-}
-
-Status flush_for_snapshot(const model::DeviceState& device, bool always) {
-  const filesystem::DeviceNumber number{.major = device.major, .minor = device.minor};
-  ASSIGN_OR_RETURN(const auto table, filesystem::read_mount_table());
-  for (const filesystem::MountPoint& mount : table) {
-    const fs_types::FsType* const type = fs_types::find(mount.fs_type);
-    if (mount.device != number || type == nullptr || (type->is_frozen_by_suspend && !always) ||
-        mount.read_only || filesystem::mounted_at(table, mount.target) != &mount)
-      continue;
-    const UniqueFd root{
-        ::open(mount.target.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)};
-    // The mount is of a single file, or it is gone.
-    if (!root && (errno == ENOTDIR || errno == ENOENT)) continue;
-    // A damaged file system must not prevent a snapshot that does not depend on the flush.
-    if ((root && ::syncfs(root.get()) == 0) || type->is_frozen_by_suspend) return {};
-    return fail_errno(errno, fmt::format("flush {} before its snapshot", mount.target));
-  }
-  return {};
 }
 
 }  // namespace lvmd::volumes::worker

@@ -1,4 +1,4 @@
-// What the worker finds out from a volume's device, or does with it, before a change.
+// What the worker finds out from a volume's device before a change.
 #pragma once
 
 #include <string_view>
@@ -16,10 +16,5 @@ namespace lvmd::volumes::worker {
 // Returns FailedPrecondition unless the volume is active and blank, which means that writing to it
 // destroys no data [P-MOUNT-7]. Reads at most a few MiB and has no timeout.
 [[nodiscard]] Status check_blank(const model::LogicalVolume& lv);
-
-// Writes the cached data of the volume's file system to the volume, if the kernel will not do so
-// when LVM suspends it for a snapshot [P-SNAP-11], or if `always` is set. `device` is that of the
-// volume or of its mapping. Has no timeout. Thread-safe.
-[[nodiscard]] Status flush_for_snapshot(const model::DeviceState& device, bool always);
 
 }  // namespace lvmd::volumes::worker

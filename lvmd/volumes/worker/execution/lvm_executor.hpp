@@ -36,6 +36,10 @@ class LvmExecutor {
                            const std::function<void()>& before_retry = {});
   // Returns true if the command, which must be a dry run (--test), succeeds.
   [[nodiscard]] bool accepts(const lvm::LvmCommand& command);
+  // See LvmRunner.
+  [[nodiscard]] bool can_skip_flush() {
+    return group_.access() && lvm_.can_skip_flush(group_.access()->devices);
+  }
 
   // Reports a slow step other than an LVM command, for example "blkid vg0/pvc-1". The supervisor
   // kills an unresponsive worker unless the worker has reported a step.

@@ -1,15 +1,10 @@
 #include "lvmd/volumes/worker/monitoring/monitor.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <fstream>
-#include <future>
 
 #include "lib/base/log.hpp"
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
-#include "lvmd/volumes/worker/execution/device_checks.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -18,23 +13,6 @@ namespace {
 constexpr std::chrono::milliseconds kIdleInterval{2000};
 constexpr std::chrono::milliseconds kFillingInterval{250};
 constexpr std::chrono::seconds kExtensionRetry{5};
-
-struct DirtyCache {
-  model::Bytes size;
-  model::Bytes limit;
-};
-
-DirtyCache read_dirty_cache() {
-  DirtyCache cache;
-  std::ifstream counters{"/proc/vmstat"};
-  std::string name;
-  for (std::uint64_t pages = 0; counters >> name >> pages;) {
-    const std::uint64_t bytes = pages * static_cast<std::uint64_t>(::getpagesize());
-    if (name == "nr_dirty" || name == "nr_writeback") cache.size.value += bytes;
-    if (name == "nr_dirty_threshold") cache.limit.value = bytes;
-  }
-  return cache;
-}
 
 }  // namespace
 
@@ -75,44 +53,21 @@ cgroup::LiftedLimits Monitor::lift_limits(const model::LogicalVolume& lv) {
   return {};
 }
 
-Status Monitor::flush(const model::LogicalVolume& source, const model::DeviceState& device,
-                      model::VgState& state) {
-  lift_limits(source);
-  const bool may_grow = !model::autoextended_pools(catalog_, executor_.volume_group()).empty();
-  if (!may_grow) return flush_for_snapshot(device, /*always=*/false);
-  const model::Bytes dirty = read_dirty_cache().size;
-  auto flushed =
-      std::async(std::launch::async, [device] { return flush_for_snapshot(device, true); });
-  bool extended = false;
-  while (flushed.wait_for(kFillingInterval) != std::future_status::ready)
-    extended |= extend_pools();
-  extended |= extend_pools();
-  extended |= prepare_freeze(*state.group, source.pool, dirty);
-  if (extended) state = group_.read();
-  return flushed.get();
+bool Monitor::is_full(const std::string& pool) const {
+  const auto known = pools_.find(pool);
+  if (known == pools_.end()) return false;
+  const auto reading = executor_.report_step("dmsetup status", pool, kProbeTimeout);
+  const auto status = devmapper::DeviceMapper{}.thin_pool(group_id_, known->second.id);
+  return status && *status && (*status)->out_of_data_space;
 }
 
-// The freeze writes what was cached since the flush began, and LVM holds the group's lock
-// meanwhile. If that filled the pool, nothing could extend it before the writes fail.
-bool Monitor::prepare_freeze(const model::VolumeGroup& group, const std::string& pool,
-                             model::Bytes dirty) {
+bool Monitor::will_extend(const model::VolumeGroup& group, const std::string& pool) {
   const auto targets = model::autoextended_pools(catalog_, executor_.volume_group());
   const auto target = std::ranges::find(targets, pool, &model::ThinPoolTarget::name);
   if (target == targets.end()) return false;
-  // The writers continue during an extension, and the metadata space may take the first one.
-  constexpr int kMostExtensions = 3;
-  Pool& known = pools_[pool];
-  const Clock::time_point retry_at = known.retry_at;
-  for (int count = 0; count < kMostExtensions; ++count) {
-    const DirtyCache now = read_dirty_cache();
-    dirty = std::max(dirty, now.size);
-    if (!extend(**target, known, model::expected_at_freeze(group, pool, dirty, now.limit))) {
-      known.retry_at = retry_at;
-      return count > 0;
-    }
-    const bool has_failed = known.retry_at != Clock::time_point{};
-    if (has_failed) break;
-  }
+  const model::PoolExtension extension = model::next_extension(group, **target);
+  if (extension.data.value == 0 && extension.metadata.value == 0) return false;
+  if (Pool& known = pools_[pool]; !known.has_failed) due_ = known.retry_at = {};
   return true;
 }
 
@@ -141,7 +96,7 @@ bool Monitor::has_reached_threshold(const model::ThinPoolTarget& target, Pool& p
   return false;
 }
 
-bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool, model::Bytes expected) {
+bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   pool.retry_at = Clock::now() + kExtensionRetry;
   // The observer reports a group that cannot be read, and knows when to look for it again.
   if (!group_.access() || recovery_.failures().contains(target.name)) return false;
@@ -150,7 +105,7 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool, model::Byt
   if (lv == nullptr) return false;
   group_id_ = state.group->id;
   pool.id = lv->id;
-  const Plan plan = plan_pool_extension(*state.group, target, expected);
+  const Plan plan = plan_pool_extension(*state.group, target);
   if (plan.commands.empty()) return false;
   const std::string path = executor_.path(target.name);
   const Status done = execute_(plan, state);
@@ -158,12 +113,11 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool, model::Byt
                         done ? ""
                              : fmt::format("cannot extend thin pool {}: {}. lvmd keeps trying",
                                            path, done.error().message));
+  pool.has_failed = !done;
   if (!done) return true;
   pool.retry_at = {};
   due_ = Clock::now() + kFillingInterval;
-  log::notice(fmt::format("extended thin pool {}{}", path,
-                          expected.value == 0 ? ", which had reached its threshold"
-                                              : " for the cached data of a snapshot's source"),
+  log::notice(fmt::format("extended thin pool {}, which had reached its threshold", path),
               {{log::kVg, executor_.volume_group()}, {log::kLv, target.name}});
   return true;
 }

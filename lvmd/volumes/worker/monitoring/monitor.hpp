@@ -43,11 +43,11 @@ class Monitor {
   // destroyed [P-IO-3]. Logs a failure.
   cgroup::LiftedLimits lift_limits(const model::LogicalVolume& lv);
 
-  // Lifts the limits of a snapshot's source and flushes `device`, which is its own or its mapping.
-  // Extends pools meanwhile, because the flush may fill one, and then for the freeze [P-GROW-4].
-  // Updates `state` if it does.
-  [[nodiscard]] Status flush(const model::LogicalVolume& source, const model::DeviceState& device,
-                             model::VgState& state);
+  // Returns true if the kernel reports that the pool is out of data space. Reads no disk.
+  [[nodiscard]] bool is_full(const std::string& pool) const;
+
+  // Returns true if lvmd expects to extend the pool, and then makes step() due.
+  [[nodiscard]] bool will_extend(const model::VolumeGroup& group, const std::string& pool);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -56,15 +56,13 @@ class Monitor {
     double data_percent = 0;
     // Before this time, lvmd does not repeat an extension that has failed or is impossible.
     Clock::time_point retry_at{};
+    bool has_failed = false;
   };
 
   void enforce_limits();
   [[nodiscard]] bool extend_pools();
   [[nodiscard]] bool has_reached_threshold(const model::ThinPoolTarget& target, Pool& pool);
-  [[nodiscard]] bool prepare_freeze(const model::VolumeGroup& group, const std::string& pool,
-                                    model::Bytes dirty);
-  [[nodiscard]] bool extend(const model::ThinPoolTarget& target, Pool& pool,
-                            model::Bytes expected = {});
+  [[nodiscard]] bool extend(const model::ThinPoolTarget& target, Pool& pool);
 
   const model::ClassCatalog& catalog_;
   GroupReader& group_;

@@ -196,8 +196,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
   Plan plan{
       .commands = {},
       .intent = intent_of(Intent::Kind::kSnapshot, group, request.name, nullptr, spec.ownership),
-      .metadata_increase = model::max_metadata_bytes(variable_tags(spec), 1),
-      .flushed_volume = source->name};
+      .metadata_increase = model::max_metadata_bytes(variable_tags(spec), 1)};
   const bool udev_sync = needs_udev_sync(group, *source);
   plan.commands.push_back(snapshot_command(spec, request.name, udev_sync));
   if (size > source->size)
@@ -237,9 +236,8 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
   return checked(std::move(plan));
 }
 
-Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolTarget& pool,
-                         model::Bytes expected) {
-  const model::PoolExtension extension = model::next_extension(group, pool, expected);
+Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolTarget& pool) {
+  const model::PoolExtension extension = model::next_extension(group, pool);
   if (extension.metadata.value == 0 && extension.data.value == 0) return {};
   lvm::LvmCommand command{"lvextend"};
   if (extension.data.value != 0)

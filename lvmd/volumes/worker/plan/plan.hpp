@@ -33,8 +33,6 @@ struct Plan {
   // The error to return if the command and its dry run both fail. Set if a new volume is larger
   // than the space that is certain to be available, in which case LVM decides whether it fits.
   std::optional<Error> no_space{};
-  // The volume whose file system the worker flushes first: the source of a snapshot, or empty.
-  std::string flushed_volume{};
 };
 
 struct CreateRequest {
@@ -98,8 +96,7 @@ struct TagsRequest {
                                        const ResizeRequest& request);
 // Plans the next extension of a thin pool [P-GROW-1]. The plan is empty if there is none.
 [[nodiscard]] Plan plan_pool_extension(const model::VolumeGroup& group,
-                                       const model::ThinPoolTarget& pool,
-                                       model::Bytes expected = {});
+                                       const model::ThinPoolTarget& pool);
 
 // Plans a removal (P-REMOVE). The worker checks later that the volume is not in use [P-REMOVE-3].
 [[nodiscard]] Result<Plan> plan_remove(const model::VolumeGroup& group,

@@ -1,4 +1,3 @@
-#include "lvmd/model/capacity/autoextend.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 
@@ -113,26 +112,4 @@ TEST_CASE("one command extends the data or the metadata of a pool [P-GROW-1]", "
         std::vector<std::string>{"lvextend --poolmetadatasize +4194304b -y vg0/pool0"});
   pool.autoextend->max_size = {50 * kExtent};
   CHECK(commands(99, 10).empty());
-}
-
-TEST_CASE("before a freeze, a pool grows for the cached data [P-GROW-4]", "[worker]") {
-  auto thin = volume("thin", model::LvRole::kThin, 1000);
-  thin.pool = "pool0";
-  thin.writable = true;
-  thin.device.emplace();
-  auto group = with(with(with(sample_group(), volume("pool0_tdata", model::LvRole::kInternal, 50)),
-                         volume("pool0_tmeta", model::LvRole::kInternal, 1)),
-                    thin);
-  group.logical_volumes[2].usage = model::PoolUsage{.data_percent = 50, .metadata_percent = 10};
-  const auto expected = [&](std::uint64_t dirty, std::uint64_t limit) {
-    return model::expected_at_freeze(group, "pool0", {dirty * kExtent}, {limit * kExtent}).value /
-           kExtent;
-  };
-  CHECK(expected(10, 100) == 40);
-  CHECK(expected(50, 100) == 100);
-  CHECK(expected(5000, 10000) < 1100);
-  const model::ThinPoolTarget pool{.name = "pool0", .autoextend = model::Autoextend{}};
-  CHECK(model::next_extension(group, pool, {9 * kExtent}).data.value == 0);
-  // 70 extents are 70 % of twice the pool's size.
-  CHECK(model::next_extension(group, pool, {45 * kExtent}).data.value == 50);
 }

@@ -1,0 +1,25 @@
+// Remembers that the kernel could not write a volume's cached data [P-SNAP-14].
+//
+// The kernel reports such an error once, and keeps the data in the page cache as if it had been
+// written. So the volume's users read data that a snapshot would lack, until the volume is closed.
+// `device` is the number of an active LV. The functions are thread-safe and idempotent.
+#pragma once
+
+#include <sys/types.h>
+
+#include <filesystem>
+
+#include "lib/base/result.hpp"
+
+namespace lvmd::devmapper {
+
+// Returns the path of the file in /run that exists while the volume has such an error.
+[[nodiscard]] std::filesystem::path write_error_record(dev_t device);
+
+[[nodiscard]] Status record_write_error(dev_t device);
+
+// Forgets earlier errors if `fd` is the only open descriptor of the volume. Call it before a new
+// user gets the volume.
+void forget_write_errors_if_unused(int fd, dev_t device);
+
+}  // namespace lvmd::devmapper
