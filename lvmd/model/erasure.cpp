@@ -46,6 +46,10 @@ Status check_erase_is_zero(const ClassCatalog& catalog, std::string_view volume_
   return {};
 }
 
+bool skips_zeroing(const LogicalVolume& pool) {
+  return pool.role == LvRole::kThinPool && pool.attr.size() > 7 && pool.attr[7] != 'z';
+}
+
 Bytes pending_erasure_size(const VolumeGroup& group) {
   Bytes total;
   for (const LogicalVolume& lv : group.logical_volumes)

@@ -36,6 +36,9 @@ enum class ErasureKind : char { kZero = '0', kDiscard = 'd', kFreeSpace = 'f' };
 [[nodiscard]] Status check_erase_is_zero(const ClassCatalog& catalog,
                                          std::string_view volume_group);
 
+// Returns true for a thin pool in which a new chunk can show the data of an earlier volume.
+[[nodiscard]] bool skips_zeroing(const LogicalVolume& pool);
+
 // The total size of all LVs that remain to be erased, thick and thin.
 [[nodiscard]] Bytes pending_erasure_size(const VolumeGroup& group);
 

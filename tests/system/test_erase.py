@@ -30,7 +30,7 @@ _CONFIG = """\
 metrics-address: unix:/run/topolvm/metrics.sock
 device-classes:
   - {name: thick, volume-group: vg_n, default: true, spare-gb: 0, erase: zero, erase-rate-mib: 8}
-  - {name: thin, volume-group: vg_n, type: thin, spare-gb: 0, erase: zero,
+  - {name: thin, volume-group: vg_n, type: thin, spare-gb: 0, erase: discard,
      thin-pool: {name: pool, overprovision-ratio: 2.0}}
 """
 
@@ -95,7 +95,7 @@ class Erase(RecoveryCase):
             self.assertEqual(self.node.call("RemoveLV", name=hidden).code, "INVALID_ARGUMENT")
             self.create("a", "thick")
             self.node.shell(f"kill -KILL {WORKER}")
-            self.until(f"journalctl -u lvmd -o cat | grep '{hidden} (zero) from byte {8 * MIB} '")
+            self.until(f"journalctl -u lvmd -o cat | grep '{hidden} (zero): at most {8 * MIB} '")
         self.remove("a", "thick")
         self.assert_erased("a")
         self.assertEqual(self.free(), free)

@@ -79,6 +79,12 @@ std::vector<std::uint64_t> targets_of(std::string_view bytes) {
   return devices;
 }
 
+// Parses the result of DM_TABLE_STATUS.
+std::string first_target_of(std::string_view bytes) {
+  const std::string_view rest = bytes.substr(std::min(bytes.size(), sizeof(dm_target_spec)));
+  return std::string{rest.substr(0, rest.find('\0'))};
+}
+
 }  // namespace
 
 Result<DmControl> DmControl::open() {
@@ -124,8 +130,12 @@ Result<std::vector<std::uint64_t>> DmControl::dependencies(std::uint64_t number)
 
 Result<std::string> DmControl::table(std::uint64_t number) {
   ASSIGN_OR_RETURN(const auto response, query(DM_TABLE_STATUS, number, DM_STATUS_TABLE_FLAG));
-  const std::string_view rest = response.substr(std::min(response.size(), sizeof(dm_target_spec)));
-  return std::string{rest.substr(0, rest.find('\0'))};
+  return first_target_of(response);
+}
+
+Result<std::string> DmControl::status(std::uint64_t number) {
+  ASSIGN_OR_RETURN(const auto response, query(DM_TABLE_STATUS, number, DM_NOFLUSH_FLAG));
+  return first_target_of(response);
 }
 
 Status DmControl::send_message(std::uint64_t number, const std::string& text) const {

@@ -51,6 +51,8 @@ class DmControl {
 
   // Returns the parameters of the first target of the live table, or "" if there is none.
   [[nodiscard]] Result<std::string> table(std::uint64_t number);
+  // Like table(), for the status of that target. Does not make a thin pool commit its metadata.
+  [[nodiscard]] Result<std::string> status(std::uint64_t number);
 
   // Sends a message to the first target, as `dmsetup message` does. Can block on underlying
   // devices.

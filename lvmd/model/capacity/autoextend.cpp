@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/layout.hpp"
 
 namespace lvmd::model {
@@ -32,6 +33,13 @@ Bytes wanted_increase(const LogicalVolume& pool, const Autoextend& settings, dou
       std::max(step, static_cast<std::uint64_t>(excess * static_cast<double>(pool.size.value)))};
 }
 
+Bytes thick_under_erasure(const VolumeGroup& group) {
+  Bytes total;
+  for (const LogicalVolume& lv : group.logical_volumes)
+    if (lv.pool.empty() && erasure_of(lv)) total.value += lv.size.value;
+  return total;
+}
+
 }  // namespace
 
 double metadata_threshold(const Autoextend& settings) {
@@ -48,6 +56,7 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
     return {};
   const Autoextend& settings = *target.autoextend;
   const std::string name = fmt::format("{}/{}", group.name, target.name);
+  const Bytes erasing = thick_under_erasure(group);
   PoolExtension extension;
   if (pool->usage->metadata_percent >= metadata_threshold(settings)) {
     // Full metadata can damage the pool, so it may take the reserve. LVM extends its spare too.
@@ -55,10 +64,13 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
         affordable(group, *metadata, metadata->size,
                    minus_floor_zero(kMaxPoolMetadata, metadata->size), {group.free().value / 2});
     if (extension.metadata.value != 0) return extension;
-    extension.obstacle = fmt::format(
-        "the metadata of thin pool {} has reached its threshold and cannot grow: add a disk to the "
-        "volume group (lvmctl setup --disk), or remove snapshots and volumes",
-        name);
+    extension.awaits_erasure = erasing.value != 0 && metadata->size < kMaxPoolMetadata;
+    if (!extension.awaits_erasure)
+      extension.obstacle = fmt::format(
+          "the metadata of thin pool {} has reached its threshold and cannot grow: add a disk to "
+          "the "
+          "volume group (lvmctl setup --disk), or remove snapshots and volumes",
+          name);
   }
   const double data_percent = pool->usage->data_percent;
   if (data_percent < settings.threshold_percent) return extension;
@@ -68,6 +80,11 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
                               minus_floor_zero(group.free(), settings.reserve));
   if (extension.data.value != 0) return extension;
   const bool is_at_maximum = limit.value < group.extent_size.value * layout_of(*data).stripes;
+  if (!is_at_maximum && erasing.value != 0 &&
+      group.free().value + erasing.value > settings.reserve.value) {
+    extension.awaits_erasure = true;
+    return extension;
+  }
   extension.obstacle = fmt::format(
       "thin pool {} has reached its threshold and cannot grow, because {}, or remove volumes", name,
       is_at_maximum ? "it has its maximum size: raise autoextend.max-size in lvmd.yaml"

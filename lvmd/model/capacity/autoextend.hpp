@@ -15,6 +15,10 @@ struct PoolExtension {
   Extents data{};
   // Set if the pool has reached its threshold and cannot grow. Says why, and what to do.
   std::string obstacle{};
+  // True if the pool needs space that thick volumes under erasure still occupy [P-ERASE-7].
+  bool awaits_erasure = false;
+
+  [[nodiscard]] bool is_possible() const { return metadata.value != 0 || data.value != 0; }
 };
 
 // Returns the next extension of the pool, which is empty if the pool needs none, is inactive, or

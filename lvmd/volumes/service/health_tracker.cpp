@@ -16,6 +16,7 @@
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/health.hpp"
 
 namespace lvmd::volumes {
@@ -46,10 +47,6 @@ std::vector<std::string> pools_of(const model::VolumeGroup& group,
 }
 
 // The eighth character of lv_attr is 'z' for a pool that zeroes new chunks, see lvs(8).
-bool skips_zeroing(const model::LogicalVolume& pool) {
-  return pool.role == model::LvRole::kThinPool && pool.attr.size() > 7 && pool.attr[7] != 'z';
-}
-
 }  // namespace
 
 std::vector<std::string> unmonitored_pools(const model::VolumeGroup& group,
@@ -94,7 +91,7 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
                              "before it is full: run `lvchange --monitor y {0}/{1}`. lvmd checks "
                              "it again at the next change of the volume group",
                              group.name, pool)});
-  for (const std::string& pool : pools_of(group, catalog, &skips_zeroing))
+  for (const std::string& pool : pools_of(group, catalog, &model::skips_zeroing))
     warnings.push_back(
         {.subject = fmt::format("zeroing of {}", pool),
          .text = fmt::format("thin pool {0}/{1} does not zero new chunks, so a volume can show "

@@ -61,7 +61,7 @@ VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEve
       repair_(volume_group_, std::move(setup.activated), executor_, recovery_),
       erasures_(catalog_, intents_, group_, executor_, events,
                 std::bind_front(&VolumeGroupWorker::remove_erased, this)),
-      monitor_(catalog_, group_, executor_, recovery_,
+      monitor_(catalog_, group_, executor_, recovery_, erasures_,
                std::bind_front(&VolumeGroupWorker::execute_plan, this)),
       flushes_(std::move(setup.flushes), executor_, monitor_, recovery_) {}
 

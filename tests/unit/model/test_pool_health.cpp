@@ -183,3 +183,16 @@ TEST_CASE("a pool without autoextend or without a usage does not grow [P-GROW-1]
     CHECK(extension.obstacle.empty());
   }
 }
+
+TEST_CASE("a pool waits for an erasure only if it may take the space [P-ERASE-7]", "[model]") {
+  VolumeGroup group = group_with_usage(80, 10, 0);
+  CHECK_FALSE(extension_with(group).awaits_erasure);
+  group.logical_volumes.insert(
+      group.logical_volumes.begin(),
+      {.name = "e7a5ed00-0000-8000-8000-000000000010", .size = {50 * kExtent.value}});
+  CHECK(extension_with(group).awaits_erasure);
+  CHECK(extension_with(group).obstacle.empty());
+  CHECK_FALSE(extension_with(group, {.threshold_percent = 90}).awaits_erasure);
+  CHECK_FALSE(extension_with(group, {.max_size = {100 * kExtent.value}}).awaits_erasure);
+  CHECK_FALSE(extension_with(group, {.reserve = {50 * kExtent.value}}).awaits_erasure);
+}

@@ -1,5 +1,6 @@
 // lvmd-eraser is the child process that zeroes or discards one device [P-ERASE-3]. It runs the
-// lvmd-worker binary under another name, so the two always have the same version.
+// lvmd-worker binary under another name, so the two always have the same version. It works from
+// the end of the device to its start, because LVM can free only the end of an LV [P-ERASE-7].
 #pragma once
 
 #include <cstdint>
@@ -21,9 +22,12 @@ struct EraserJob {
   std::string uuid;
   model::Bytes size;
   model::Erase method = model::Erase::kZero;
-  // The rate limit in MiB per second. Must not be 0.
+  // The rate limit in MiB per second. 0 means no limit.
   std::uint32_t rate_mib = 1;
-  // The file that stores how many bytes are erased and flushed. The eraser resumes at that offset.
+  // If true, the eraser skips what the thin volume has not allocated.
+  bool is_thin = false;
+  // The file that stores how many bytes are left. In a thick LV, all after that offset is erased
+  // and flushed, and the eraser resumes there.
   std::filesystem::path checkpoint;
 };
 
@@ -31,8 +35,11 @@ struct EraserJob {
 // Process::errors. If the device does not support discards, it reports that there and exits with 0.
 [[nodiscard]] Result<Process> start_eraser(const EraserJob& job);
 
-// Returns 0 if the file is missing or corrupt.
-[[nodiscard]] model::Bytes read_checkpoint(const std::filesystem::path& file);
+// Returns the bytes that are left of an LV of this size: all if the file is missing or corrupt.
+[[nodiscard]] model::Bytes read_checkpoint(const std::filesystem::path& file, model::Bytes size);
+
+// Returns the bytes per second that a rate limit permits.
+[[nodiscard]] std::uint64_t erasure_speed(model::Erase method, std::uint32_t rate_mib);
 
 // The main function of lvmd-eraser. Returns the exit code.
 [[nodiscard]] int run_eraser(std::span<char* const> arguments);

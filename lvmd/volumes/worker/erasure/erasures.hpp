@@ -52,8 +52,10 @@ class Erasures {
   struct Running {
     model::LogicalVolume lv;
     std::uint32_t rate_mib;
-    model::Bytes resumed_at;
+    model::Bytes left_at_start;
     Process process;
+    TimePoint since = std::chrono::steady_clock::now();
+    bool is_interrupted = false;
   };
   struct RetryState {
     std::string message;
@@ -63,8 +65,17 @@ class Erasures {
 
   [[nodiscard]] bool has_work(const model::VolumeGroup& group) const;
   [[nodiscard]] std::filesystem::path checkpoint_of(const model::LogicalVolume& lv) const;
-  [[nodiscard]] bool is_erased(const model::LogicalVolume& lv) const;
-  [[nodiscard]] std::uint32_t rate_of(const model::LogicalVolume& lv) const;
+  [[nodiscard]] model::Bytes left_of(const model::LogicalVolume& lv) const;
+  [[nodiscard]] bool is_erased(const model::LogicalVolume& lv) const {
+    return left_of(lv).value == 0;
+  }
+  // Returns the size to which a thick LV can be reduced now.
+  [[nodiscard]] model::Bytes reduced_size(const model::LogicalVolume& lv) const;
+  // Returns the configured rate in MiB/s for the volumes of this pool, or for thick ones if it is
+  // empty.
+  [[nodiscard]] std::uint32_t rate_of(const std::string& pool) const;
+  // Like rate_of(), but 0 while a pool needs the space.
+  [[nodiscard]] std::uint32_t limit_of(const model::LogicalVolume& lv) const;
 
   // `subject` names what is being erased: the path of an LV, or a phrase such as "freed extents".
   [[nodiscard]] bool may_try(const std::string& subject) const;
@@ -75,6 +86,8 @@ class Erasures {
   // Reads the volume group and advances the work. Returns true if the volume group changed.
   [[nodiscard]] bool examine();
   void advance(model::VgState& state);
+  // Frees the erased end of a thick LV.
+  [[nodiscard]] Status reduce(const model::LogicalVolume& lv, model::VgState& state);
   void start_next(model::VgState& state);
   void update_queue(const model::VolumeGroup& group);
   [[nodiscard]] Status start(const model::LogicalVolume& lv, model::VgState& state);
@@ -87,8 +100,12 @@ class Erasures {
   WorkerEventSink& events_;
   Remover remover_;
   Reclaimer reclaimer_;
-  // The next three fields reflect the volume group as it was last read.
+  // The fields up to `running_` reflect the volume group as it was last read.
   bool busy_ = false;
+  bool pool_waits_ = false;
+  model::Bytes extent_size_;
+  // The allocated data of each thin pool, which bounds that of its volumes.
+  std::map<std::string, model::Bytes> allocated_;
   std::vector<model::LogicalVolume> queue_;
   std::optional<model::Bytes> free_space_to_erase_;
   std::optional<Running> running_;
@@ -97,6 +114,8 @@ class Erasures {
   TimePoint watch_at_;
   TimePoint log_at_;
   std::string reported_;
+  // True once LVM has accepted `lvreduce --fs`.
+  bool has_fs_option_ = false;
 };
 
 }  // namespace lvmd::volumes::worker

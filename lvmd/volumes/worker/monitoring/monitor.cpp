@@ -21,6 +21,7 @@ void Monitor::update(const model::VgState& state) {
   group_id_ = state.group->id;
   for (const model::LogicalVolume& lv : state.group->logical_volumes)
     if (lv.role == model::LvRole::kThinPool) pools_[lv.name].id = lv.id;
+  for (const auto& [name, pool] : pools_) static_cast<void>(will_extend(*state.group, name));
   throttle_.update(*state.group);
   enforce_limits();
 }
@@ -66,7 +67,7 @@ bool Monitor::will_extend(const model::VolumeGroup& group, const std::string& po
   const auto target = std::ranges::find(targets, pool, &model::ThinPoolTarget::name);
   if (target == targets.end()) return false;
   const model::PoolExtension extension = model::next_extension(group, **target);
-  if (extension.data.value == 0 && extension.metadata.value == 0) return false;
+  if (!extension.is_possible()) return extension.awaits_erasure;
   if (Pool& known = pools_[pool]; !known.has_failed) due_ = known.retry_at = {};
   return true;
 }
@@ -101,6 +102,9 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   // The observer reports a group that cannot be read, and knows when to look for it again.
   if (!group_.access() || recovery_.failures().contains(target.name)) return false;
   model::VgState state = group_.read();
+  // The erasures then notice that the pool needs space. Their failure must not keep it from
+  // growing.
+  if (state.group) static_cast<void>(erasures_.reclaim_and_schedule(state));
   const model::LogicalVolume* const lv = state.group ? state.group->find(target.name) : nullptr;
   if (lv == nullptr) return false;
   group_id_ = state.group->id;

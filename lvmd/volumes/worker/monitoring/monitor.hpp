@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "lvmd/volumes/worker/erasure/erasures.hpp"
 #include "lvmd/volumes/worker/execution/group_reader.hpp"
 #include "lvmd/volumes/worker/execution/lvm_executor.hpp"
 #include "lvmd/volumes/worker/monitoring/throttle.hpp"
@@ -22,15 +23,17 @@ class Monitor {
   using Execute = std::function<Status(const Plan&, model::VgState&)>;
 
   Monitor(const model::ClassCatalog& catalog, GroupReader& group, LvmExecutor& executor,
-          Recovery& recovery, Execute execute)
+          Recovery& recovery, Erasures& erasures, Execute execute)
       : catalog_(catalog),
         group_(group),
         executor_(executor),
         recovery_(recovery),
+        erasures_(erasures),
         execute_(std::move(execute)),
         throttle_(catalog) {}
 
-  // Takes over a new state of the group, and enforces its IO limits.
+  // Takes over a new state of the group, and enforces its IO limits. Makes step() due if a pool can
+  // grow now, so that no request takes the space first.
   void update(const model::VgState& state);
 
   // Returns the time until step() is due, or nullopt if the group uses neither feature.
@@ -46,7 +49,7 @@ class Monitor {
   // Returns true if the kernel reports that the pool is out of data space. Reads no disk.
   [[nodiscard]] bool is_full(const std::string& pool) const;
 
-  // Returns true if lvmd expects to extend the pool, and then makes step() due.
+  // Returns true if lvmd expects to extend the pool. Makes step() due if that is possible now.
   [[nodiscard]] bool will_extend(const model::VolumeGroup& group, const std::string& pool);
 
  private:
@@ -68,6 +71,7 @@ class Monitor {
   GroupReader& group_;
   LvmExecutor& executor_;
   Recovery& recovery_;
+  Erasures& erasures_;
   Execute execute_;
   Throttle throttle_;
   std::string group_id_;

@@ -277,6 +277,14 @@ lvm::LvmCommand reserve_command(const std::string& group, const std::string& nam
   return command;
 }
 
+lvm::LvmCommand reduce_command(const std::string& path, model::Extents extents,
+                               bool ignore_file_system) {
+  lvm::LvmCommand command{"lvreduce"};
+  if (ignore_file_system) command.option("--fs", "ignore");
+  command.flag("-f").flag("-y").option("-l", fmt::format("{}", extents.value)).operand(path);
+  return command;
+}
+
 std::vector<lvm::LvmCommand> make_writable_commands(const std::string& group,
                                                     const model::LogicalVolume& lv,
                                                     bool udev_sync) {

@@ -98,6 +98,11 @@ struct NewVolume {
                                               model::Extents extents,
                                               std::span<const std::string> pv_ranges);
 
+// Frees the end of an inactive LV under erasure, which keeps `extents`. LVM 2.03.17 and later
+// refuse that without `ignore_file_system`, and earlier versions lack the option.
+[[nodiscard]] lvm::LvmCommand reduce_command(const std::string& path, model::Extents extents,
+                                             bool ignore_file_system);
+
 // Returns the commands that are still needed to make `lv` active and writable, if any.
 [[nodiscard]] std::vector<lvm::LvmCommand> make_writable_commands(const std::string& group,
                                                                   const model::LogicalVolume& lv,

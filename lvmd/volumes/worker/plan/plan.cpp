@@ -13,6 +13,7 @@
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/layout.hpp"
 #include "lvmd/model/lvcreate_arguments.hpp"
 #include "lvmd/model/membership.hpp"
@@ -238,7 +239,7 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
 
 Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolTarget& pool) {
   const model::PoolExtension extension = model::next_extension(group, pool);
-  if (extension.metadata.value == 0 && extension.data.value == 0) return {};
+  if (!extension.is_possible()) return {};
   lvm::LvmCommand command{"lvextend"};
   if (extension.data.value != 0)
     command.option("-l", fmt::format("+{}", extension.data.value));
@@ -263,8 +264,12 @@ Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCata
                    find_volume(group, catalog, request.device_class, request.name));
   const model::LogicalVolume* const lv = found;
   RETURN_IF_ERROR(check_no_dependents(group, *lv));
-  return checked(
-      plan_remove_unchecked(group, *lv, catalog.find_device_class(request.device_class)->erase));
+  model::Erase erase = catalog.find_device_class(request.device_class)->erase;
+  // The pool itself zeroes each chunk before another volume gets it [P-ERASE-1].
+  if (const auto* const pool = group.find(lv->pool);
+      erase == model::Erase::kZero && pool != nullptr && !model::skips_zeroing(*pool))
+    erase = model::Erase::kNone;
+  return checked(plan_remove_unchecked(group, *lv, erase));
 }
 
 Plan plan_remove_unchecked(const model::VolumeGroup& group, const model::LogicalVolume& lv,

@@ -40,8 +40,12 @@ struct ClientRig {
   std::future<ChangeResult> create(const std::string& name) {
     internal::WorkerRequest request;
     request.mutable_create()->set_name(name);
+    return submit(request);
+  }
+
+  std::future<ChangeResult> submit(const internal::WorkerRequest& request) {
     auto promise = std::make_shared<std::promise<ChangeResult>>();
-    client.submit(request, "CreateLV vg0/" + name,
+    client.submit(request, "CreateLV vg0/" + request.create().name(),
                   [promise](const ChangeResult& outcome) { promise->set_value(outcome); });
     return promise->get_future();
   }
@@ -87,6 +91,32 @@ TEST_CASE("the state of a reply is in the model before the call is answered [P-R
   CHECK(outcome_of(change));
   REQUIRE(rig.model.group("vg0"));
   CHECK((*rig.model.group("vg0"))->physical_volumes[0].free.value == 42);
+}
+
+TEST_CASE("only the changes of other volumes pass a postponed change [P-RUN-1]", "[server]") {
+  ClientRig rig;
+  rig.attach();
+  internal::WorkerRequest request;
+  request.mutable_snapshot()->set_name("copy");
+  request.mutable_snapshot()->set_source("source");
+  auto snapshot = rig.submit(request);
+  request.mutable_remove()->set_name(GENERATE("copy", "source"));
+  auto removal = rig.submit(request);
+  auto other = rig.create("other");
+  internal::WorkerEvent event;
+  event.set_postponed(rig.receive().id());
+  REQUIRE(rig.worker.send(event));
+  const internal::WorkerRequest second = rig.receive();
+  CHECK(second.create().name() == "other");
+  // The worker may finish the postponed change before it reads the next one.
+  rig.reply(event.postponed());
+  CHECK(outcome_of(snapshot));
+  rig.reply(second.id());
+  CHECK(outcome_of(other));
+  const internal::WorkerRequest third = rig.receive();
+  CHECK(third.has_remove());
+  rig.reply(third.id());
+  CHECK(outcome_of(removal));
 }
 
 TEST_CASE("calls that wait fail when a disk hangs, and the running change goes on [P-STATE-8]",

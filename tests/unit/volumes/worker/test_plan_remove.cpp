@@ -120,6 +120,11 @@ TEST_CASE("a volume is renamed for its erasure if that reaches all data [P-ERASE
   };
   CHECK(last_command("plain", "ssd") ==
         "lvrename vg0/plain vg0/e7a5ed00-0000-8000-8000-000000000010");
+  state.logical_volumes[2].attr = "twi-aotz--";
+  CHECK(lines(*plan_remove(state, classes, {.name = "thin1", .device_class = "thin"}))
+            .front()
+            .starts_with("lvremove "));
+  state.logical_volumes[2].attr = "twi-aot---";
   CHECK(last_command("thin1", "thin").ends_with("1d"));
   SECTION("a cache") { state.logical_volumes[1].segment_type = "cache"; }
   SECTION("a thick snapshot") { state.logical_volumes[1].role = model::LvRole::kCowSnapshot; }
