@@ -175,11 +175,10 @@ def test_a_snapshot_has_what_was_not_synced(host: AttributesHost, fs_type: str) 
     assert host.shell(f"md5sum <{MOUNTS}/c/file") == written
 
 
-def test_a_kill_during_a_snapshot_leaves_nothing_suspended(host: AttributesHost) -> None:
+def test_a_kill_during_a_snapshot_leaves_nothing_frozen(host: AttributesHost) -> None:
     """[P-CRYPT-5]"""
     path = host.encrypted("a")
-    host.kill_at("worker.frozen", "timeout 30 lvmctl snapshot a s")
-    host.until("! grep -x 1 /sys/block/dm-*/dm/suspended")
+    host.kill_at("flusher.frozen", "timeout 30 lvmctl snapshot a s")
     host.shell(f"echo {_TEXT} >{path}/file && sync")
     host.await_health()
     host.ctl("snapshot a s")
@@ -199,17 +198,8 @@ def test_lvmd_does_not_wait_for_a_mapping_that_hangs(host: AttributesHost) -> No
 
 
 def test_errors_name_the_steps_of_the_administrator(host: AttributesHost) -> None:
-    """[P-CRYPT-2, P-CRYPT-5]"""
-    path = host.encrypted("a")
-    host.shell(f"fsfreeze --freeze {path}")
-    try:
-        if tuple(map(int, host.shell("uname -r").split(".")[:2])) < (6, 8):
-            host.refuses("snapshot a s", FAILED, "volume a", "fsfreeze --unfreeze")
-        else:
-            # The kernel nests the two freezes, so the thaw below must still succeed.
-            host.ctl("snapshot a s")
-    finally:
-        host.shell(f"fsfreeze --unfreeze {path}")
+    """[P-CRYPT-2]"""
+    host.encrypted("a")
     host.ctl("unmount a")
     host.shell("cryptsetup open --key-file /root/key /dev/vg/a own-crypt && "
                "mount --mkdir /dev/mapper/own-crypt /root/own")

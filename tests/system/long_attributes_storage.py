@@ -109,19 +109,6 @@ def test_a_pool_grows_up_to_its_maximum(small: AttributesHost) -> None:
     assert "monitoring thin pool" not in small.shell(f"journalctl --since {since}").lower()
 
 
-@pytest.mark.parametrize("options", ["", "--encrypted"])
-def test_snapshots_do_not_keep_a_pool_from_growing(small: AttributesHost, options: str) -> None:
-    """The writer fills the page cache while the snapshots freeze its file system. [P-GROW-4]"""
-    with small.configured(CLASSES.replace("threshold-percent: 60, step: 32Mi, max-size: 384Mi", "")):
-        small.ctl(f"create a 2Gi --class growing {options}")
-        small.ctl(f"mount a --format ext4 {'--key-file /root/key' if options else ''}")
-        small.shell(f"set -e; (for n in $(seq 16); do dd if=/dev/zero of={MOUNTS}/a/$n bs=1M count=32; "
-                    f"sleep 0.5; done; sync -f {MOUNTS}/a) & "
-                    "sleep 2; lvmctl snapshot a s; lvmctl snapshot a t; wait $!")
-        assert "error IO" not in small.shell("dmesg")
-        small.ctl("unmount a")
-
-
 def test_the_metadata_of_a_pool_grows(small: AttributesHost) -> None:
     """Each thin device takes a block of metadata. [P-GROW-1]"""
     size = "lvs --noheadings --nosuffix --units m -o lv_metadata_size vg/small | cut -d. -f1"

@@ -67,7 +67,6 @@ def test_a_volume_is_removed_only_after_a_yes(host: Host) -> None:
     assert "asked" not in host.volumes()
 
 
-@pytest.mark.long
 def test_a_backup_is_listed_and_restored(host: Host) -> None:
     """[P-XFER-27]"""
     checksum = host.fill("saved")

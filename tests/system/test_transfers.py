@@ -14,6 +14,7 @@ from .transfer_node import MIB, PASSWORD, Target, local, new_id, remote
 from .tree_case import SIZE_MIB, TreeCase
 
 
+@pytest.mark.long
 class Trees(TreeCase):
     """The other file systems: long_transfers.py."""
 

@@ -110,7 +110,7 @@ SUITES = (
     Suite("rpc", (Part("rpc", program=_RPC, groups=_BUILD),)),
     Suite("system", (
         Part("system", program=_SYSTEM, minutes=60, groups=_VM),
-        Part("system-node", ("tests/system/test_*.py",), 50, _VM, needs=_STORES),
+        Part("system-node", ("tests/system/test_*.py",), 50, _VM),
         Part("system-debian13", ("tests/system/test_life_cycle.py",), 10, _VM, host="debian13"),
     ), side_by_side=True),
     Suite("e2e", (

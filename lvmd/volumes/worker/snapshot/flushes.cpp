@@ -61,19 +61,11 @@ const Flushes::Flush* Flushes::find(const std::string& source) const {
   return source.empty() || flush == flushes_.end() ? nullptr : &*flush;
 }
 
-Result<bool> Flushes::start(const model::VolumeGroup& group, const model::LogicalVolume& source) {
-  ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group.id, source.id));
-  if (!device) return true;
-  // LVM would skip the message that creates the snapshot, and resume the volume.
-  if (device->suspended)
-    return fail(Code::kUnavailable,
-                "source_volume {} is suspended: try again, or run `dmsetup "
-                "resume {}`",
-                source.name, source.path);
+Result<bool> Flushes::start(const model::LogicalVolume& source, const model::DeviceState& device) {
   if (!source.writable) return true;
-  const dev_t number = makedev(device->major, device->minor);
+  const dev_t number = makedev(device.major, device.minor);
   // The last close has written the cache, and emptied it.
-  if (device->open_count == 0) {
+  if (device.open_count == 0) {
     static_cast<void>(::unlink(devmapper::write_error_record(number).c_str()));
     return true;
   }
@@ -90,8 +82,16 @@ Result<bool> Flushes::start(const model::VolumeGroup& group, const model::Logica
 }
 
 Result<bool> Flushes::prepare(const model::VolumeGroup& group, const model::LogicalVolume& source) {
-  const auto flush = std::ranges::find(flushes_, source.name, &Flush::source);
-  if (flush == flushes_.end()) return start(group, source);
+  ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group.id, source.id));
+  if (!device) return true;
+  // LVM would skip the message that creates the snapshot, and damage the pool (ADR 29).
+  if (device->suspended)
+    return fail(Code::kUnavailable,
+                "source_volume {} is suspended: try again, or run `dmsetup "
+                "resume {}`",
+                source.name, source.path);
+  const Flush* const flush = find(source.name);
+  if (flush == nullptr) return start(source, *device);
   if (is_flushing(source.name)) return false;
   if (flush->reports.empty())
     return fail(Code::kUnavailable, "the flush of source_volume {} was killed: try again",

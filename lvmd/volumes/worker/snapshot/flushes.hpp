@@ -71,8 +71,8 @@ class Flushes {
     }
   };
 
-  [[nodiscard]] Result<bool> start(const model::VolumeGroup& group,
-                                   const model::LogicalVolume& source);
+  [[nodiscard]] Result<bool> start(const model::LogicalVolume& source,
+                                   const model::DeviceState& device);
   [[nodiscard]] const Flush* find(const std::string& source) const;
   void reap(Flush& flush);
 

@@ -1,0 +1,192 @@
+"""A snapshot is complete or it is an error, and it harms no other volume. The ids in brackets are
+rules of docs/internals/protocol.md."""
+
+from __future__ import annotations
+
+import pytest
+
+from .csi_node import ok
+from .lvmctl_host import MIB, MOUNTS
+from .pool_node import CLASSES, NO_SPACE_TIMEOUT, PoolHost
+from .pool_node import host, shared  # noqa: F401 (fixtures)
+
+_EXTERNAL = CLASSES + "lvm-command-prefix: [/usr/sbin/lvm]\n"
+
+
+def test_a_volume_with_all_features_is_copied_under_a_writer(host: PoolHost) -> None:
+    """At its limit, the volume would need hours for the flush, which does not fit into the pool.
+    [P-SNAP-11, P-SNAP-13, P-CRYPT-5, P-IO-2, P-IO-3, P-GROW-1, P-MKFS-1, P-ERASE-1]"""
+    old = "dd if=/dev/vg/old bs=1M iflag=direct status=none | grep -c secret"
+    host.ctl("create old 4Mi")
+    host.shell(f"dd if=<(yes secret$(printf %0999d 0)) of=/dev/vg/old bs=1M count=4 iflag=fullblock conv=fsync; {old}")
+    extents = host.shell("lvs --noheadings -o seg_pe_ranges vg/old")
+    host.ctl("remove old --yes")
+
+    options = "--encrypted --mkfs-option-class labeled --write-bytes-per-second 4Ki"
+    path = host.volume("a", "512Mi", "growing", "ext4", options)
+    assert host.shell("blkid -p -s LABEL -o value /dev/mapper/vg-a-lvmdcrypt") == "chosen"
+    host.until("! lvs vg | grep e7a5ed00")
+    host.shell(f"lvcreate -qy -Zn -Wn -l 1 -n old vg {extents}")
+    assert host.run(old)[1] == "0"
+
+    host.shell(f"fallocate -l 80M {path}")
+    host.start_writer(path, 1200)
+    ok(host.snapshot("a", "s", "growing"))
+    host.until("grep wbps=4096 /sys/fs/cgroup/limited.slice/io.max")
+    host.ctl("limit a --write-bytes-per-second unlimited")
+    host.stop_writer()
+    assert host.pool_mib("growing") > 75
+    assert host.missing(host.open("s", "ext4", options), 1200) == 0
+    assert host.shell("blkid -p -s TYPE -o value /dev/vg/s") == "crypto_LUKS"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("config", [CLASSES, _EXTERNAL], ids=["library", "program"])
+def test_the_pool_grows_for_scattered_writes(host: PoolHost, config: str) -> None:
+    """16 MiB of cached data take 256 MiB of the pool. [P-SNAP-13, P-GROW-4]"""
+    host.reconfigure(config)
+    host.ctl("create neighbour 32Mi --class growing")
+    host.scatter(host.volume("a", "256Mi", "growing"), 4096)
+    host.begin_snapshot("a", "s", "growing")
+    host.until("dmesg | grep out-of-data-space || test -e /run/case/s")
+    host.ctl("create other 8Mi --class growing")
+    host.shell("dd if=/dev/zero of=/dev/vg/neighbour bs=1M count=8 oflag=direct")
+    ok(host.end("s"))
+    assert (host.missing("/dev/vg/s", 4096), host.missing("/dev/vg/a", 4096)) == (0, 0)
+
+
+@pytest.mark.long
+def test_lvm_does_not_flush_what_is_written_after_the_flush(host: PoolHost) -> None:
+    """These writes would fill the pool while LVM's lock keeps it from growing. [P-SNAP-13]"""
+    path = host.volume("a", "256Mi", "growing")
+    host.scatter(path, 16)
+    host.write("/run/lvmd.failpoint", "worker.begun\n")
+    host.begin_snapshot("a", "s", "growing")
+    host.until("pgrep -x worker.begun")
+    host.scatter(path, 2048)
+    host.shell("rm /run/lvmd.failpoint")
+    ok(host.end("s"))
+    assert (host.missing("/dev/vg/s", 16), host.missing(path, 2048)) == (0, 0)
+
+
+@pytest.mark.long
+def test_a_flush_by_lvm_that_fills_the_pool_fails_the_snapshot(host: PoolHost) -> None:
+    """[P-SNAP-15]"""
+    host.reconfigure(_EXTERNAL)
+    path = host.volume("a", "256Mi", "fixed")
+    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}; echo worker.begun >/run/lvmd.failpoint")
+    host.begin_snapshot("a", "s", "fixed")
+    host.until("pgrep -x worker.begun")
+    host.scatter(path, 2500)
+    host.shell("rm /run/lvmd.failpoint")
+    assert host.end("s").code == "RESOURCE_EXHAUSTED"
+    assert host.volumes() == {"a"}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("fs_type, config", [
+    *(pytest.param(name, CLASSES, id=name or "block") for name in ("", "ext4", "xfs", "btrfs")),
+    pytest.param("ext4", _EXTERNAL, id="program")])
+def test_a_writer_that_does_not_pause(host: PoolHost, fs_type: str, config: str) -> None:
+    """After each snapshot, the writer needs new chunks for all its data. [P-SNAP-13]"""
+    host.reconfigure(config)
+    host.start_writer(host.volume("a", "512Mi", "growing", fs_type), 1200)
+    for name in "st":
+        ok(host.snapshot("a", name, "growing"))
+    host.stop_writer()
+    if fs_type == "ext4":
+        host.shell("! dumpe2fs -h /dev/vg/t | grep needs_recovery && e2fsck -fn /dev/vg/t")
+    assert host.missing(host.open("s", fs_type), 1200) == 0
+
+
+@pytest.mark.long
+def test_cached_data_that_does_not_fit_fails_the_snapshot(host: PoolHost) -> None:
+    """The writes wait for the administrator here, so nothing is lost. [P-SNAP-14]"""
+    host.shell(f"echo 0 >{NO_SPACE_TIMEOUT}")
+    path = host.volume("a", "1Gi", "fixed", "ext4")
+    host.shell(f"head -c 4M /dev/urandom >/run/case/data; for n in {{1..33}}; do cp /run/case/data {path}$n; done")
+    host.begin_snapshot("a", "s", "fixed")
+    host.until("dmesg | grep out-of-data-space")
+    host.ctl("create other 4Mi")
+    assert host.end("s").code == "RESOURCE_EXHAUSTED"
+    assert host.volumes() == {"a", "other"}
+    host.shell("lvextend -q -L 512M vg/fixed")
+    ok(host.snapshot("a", "s", "fixed"))
+    host.shell(f"for file in {host.open('s', 'ext4')}{{1..33}}; do cmp $file /run/case/data || exit; done")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("fs_type", ["", "ext4"], ids=["block", "ext4"])
+def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHost,
+                                                                   fs_type: str) -> None:
+    """The kernel reports the error only once, and clients repeat their calls. [P-SNAP-14]"""
+    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}")
+    path = host.volume("a", "1Gi", "fixed", fs_type)
+    host.shell(f"dd if=/dev/zero of={path} bs=1M count=140")
+    assert host.snapshot("a", "s", "fixed").code == "RESOURCE_EXHAUSTED"
+    host.until("dmesg | grep 'error IO' && ! pgrep -x lvmd-flusher")
+    host.shell("lvextend -q -L 512M vg/fixed")
+    host.restart()
+    refusal = host.snapshot("a", "s", "fixed")
+    assert refusal.code == "FAILED_PRECONDITION" and "restart the pod" in refusal.message
+    if fs_type:
+        host.ctl("unmount a")
+        host.shell("udevadm settle")
+        host.ctl("mount a")
+    else:
+        host.shell("losetup -D; udevadm settle")
+    ok(host.snapshot("a", "s", "fixed"))
+
+
+@pytest.mark.long
+def test_other_changes_pass_the_flush_to_a_slow_disk(host: PoolHost) -> None:
+    """[P-RUN-1, P-SNAP-13]"""
+    host.shell("lvextend -q -L 1G vg/fixed")
+    path = host.volume("a", "1Gi", "fixed", "ext4", "--write-bytes-per-second 1Mi")
+    host.shell(f"systemd-run -q --wait --slice=limited.slice dd if=/dev/zero of={path} bs=1M count=200")
+    host.throttle("data0", 8 * MIB)
+    host.begin_snapshot("a", "s", "fixed")
+    created = 0
+    while host.run("test -e /run/case/s")[0] != 0:
+        host.must("CreateLV", name=f"other{created}", size_bytes=4 * MIB)
+        created += 1
+    ok(host.end("s"))
+    assert created > 1
+
+
+@pytest.mark.long
+def test_no_kill_leaves_a_file_system_frozen(host: PoolHost) -> None:
+    """[P-SNAP-13]"""
+    path = host.volume("a", "64Mi", "fixed", "ext4")
+    for number, victims in enumerate(("flusher.frozen", "lvmd-worker", "flusher.frozen|lvmd.*")):
+        host.write("/run/lvmd.failpoint", "flusher.frozen\n")
+        host.begin_snapshot("a", f"s{number}", "fixed")
+        host.until("pgrep -x flusher.frozen")
+        assert host.run(f"fsfreeze --freeze {MOUNTS}/a")[0] != 0
+        host.shell(f"pkill -KILL -x '{victims}'; rm /run/lvmd.failpoint")
+        assert host.end(f"s{number}").code == "UNAVAILABLE"
+        host.shell(f"date >{path}")
+        host.until(f"lvmctl snapshot a s{number}")
+    host.ctl("unmount a")
+
+
+@pytest.mark.long
+def test_the_freeze_of_a_backup_hook_stays(host: PoolHost) -> None:
+    """[P-SNAP-13]"""
+    for fs_type in ("ext4", "xfs", "btrfs"):
+        host.scatter(host.volume(fs_type, "320Mi", "growing", fs_type), 16)
+        host.shell(f"fsfreeze --freeze {MOUNTS}/{fs_type}")
+        ok(host.snapshot(fs_type, f"{fs_type}-copy", "growing"))
+        host.shell(f"fsfreeze --unfreeze {MOUNTS}/{fs_type}")
+        assert host.missing(host.open(f"{fs_type}-copy", fs_type), 16) == 0
+
+
+@pytest.mark.long
+def test_a_file_system_that_only_a_container_has_mounted(host: PoolHost) -> None:
+    """[P-SNAP-11, P-SNAP-15]"""
+    for name, fs_type, options in (("a", "ext4", ""), ("b", "btrfs", ""), ("c", "ext4", "--encrypted")):
+        host.scatter(host.volume(name, "128Mi", "growing", fs_type, options), 16)
+        host.shell(f"unshare --mount sh -c 'sleep infinity &' &>/dev/null; umount {MOUNTS}/{name}")
+        ok(host.snapshot(name, f"{name}-copy", "growing"))
+        assert host.missing(host.open(f"{name}-copy", fs_type, options), 16) == 0
+    host.until("! grep -x 1 /sys/block/dm-*/dm/suspended")
