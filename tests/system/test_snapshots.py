@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import pytest
 
+from tools.testbed.grpc_call import call
+
 from .csi_node import ok
 from .lvmctl_host import MIB, MOUNTS
 from .pool_node import CLASSES, NO_SPACE_TIMEOUT, PoolHost
@@ -116,7 +118,7 @@ def test_cached_data_that_does_not_fit_fails_the_snapshot(host: PoolHost) -> Non
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("fs_type", ["", "ext4"], ids=["block", "ext4"])
+@pytest.mark.parametrize("fs_type", ["", "ext4", "btrfs"], ids=["block", "ext4", "btrfs"])
 def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHost,
                                                                    fs_type: str) -> None:
     """The kernel reports the error only once, and clients repeat their calls. [P-SNAP-14]"""
@@ -129,6 +131,9 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
     host.restart()
     refusal = host.snapshot("a", "s", "fixed")
     assert refusal.code == "FAILED_PRECONDITION" and "restart the pod" in refusal.message
+    if fs_type == "btrfs":
+        usage = call(host.machine, "lvmd.v1.MountService/GetUsage", {"name": "a", "device_class": "fixed"})
+        assert usage.response["errors"]
     if fs_type:
         host.ctl("unmount a")
         host.shell("udevadm settle")
