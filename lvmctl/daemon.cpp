@@ -148,7 +148,7 @@ void Daemon::explain(Error& error) const {
     return found == error.metadata.end() ? std::string{} : found->second;
   };
   if (const auto available = parse_number<std::uint64_t>(value(key::kAvailable));
-      available && error.reason == reason::kNotEnoughSpace)
+      available && error.reason == reason::kNotEnoughSpace && value(key::kPool).empty())
     error.message = fmt::format(
         "{} has only {} available: remove volumes, or add space with `lvmctl setup --disk` "
         "and, for a thin pool, `lvextend`",

@@ -138,8 +138,15 @@ Status copy(Daemon& daemon, const Volume& source, const std::string& name,
   request.set_access_type(access_type);
   request.set_size_bytes(static_cast<std::int64_t>(size_bytes));
   if (!tag.empty()) request.add_tags(tag);
-  RETURN_IF_ERROR(daemon.call<proto::LVService>(&LvStub::CreateLVSnapshot, request));
-  return {};
+  // lvmd waits longer for the flush of the source than one call does. A repeated call joins the
+  // first.
+  constexpr int kAttempts = 6;
+  for (int attempt = 1;; ++attempt) {
+    const auto copied = daemon.call<proto::LVService>(&LvStub::CreateLVSnapshot, request);
+    if (copied) return {};
+    if (copied.error().code != Code::kDeadlineExceeded || attempt == kAttempts)
+      return std::unexpected(copied.error());
+  }
 }
 
 Status remove(Daemon& daemon, const client::VolumeName& volume) {

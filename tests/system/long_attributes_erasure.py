@@ -59,3 +59,5 @@ def test_a_pool_gets_the_space_of_a_volume_under_erasure(host: PoolHost, stripes
     assert host.missing("/dev/vg/a", 3072) == 0
     assert host.run("grep -caF secret! /dev/vg/a")[1] == "0"
     host.until("lvmctl status | grep 'MiB left' | grep -v lifted")
+    host.ctl("create b 8Mi --class growing")
+    assert host.shell("lvs --noheadings -o data_percent vg/b") == "0.00"

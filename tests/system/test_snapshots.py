@@ -72,16 +72,17 @@ def test_lvm_does_not_flush_what_is_written_after_the_flush(host: PoolHost) -> N
 
 
 @pytest.mark.long
-def test_a_flush_by_lvm_that_fills_the_pool_fails_the_snapshot(host: PoolHost) -> None:
+@pytest.mark.parametrize("pool, code", [("fixed", "RESOURCE_EXHAUSTED"), ("growing", "FAILED_PRECONDITION")])
+def test_a_flush_by_lvm_that_fills_the_pool_fails_the_snapshot(host: PoolHost, pool: str, code: str) -> None:
     """[P-SNAP-15]"""
     host.reconfigure(_EXTERNAL)
-    path = host.volume("a", "256Mi", "fixed")
+    path = host.volume("a", "256Mi", pool)
     host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}; echo worker.begun >/run/lvmd.failpoint")
-    host.begin_snapshot("a", "s", "fixed")
+    host.begin_snapshot("a", "s", pool)
     host.until("pgrep -x worker.begun")
     host.scatter(path, 2500)
     host.shell("rm /run/lvmd.failpoint")
-    assert host.end("s").code == "RESOURCE_EXHAUSTED"
+    assert host.end("s").code == code
     assert host.volumes() == {"a"}
 
 
@@ -106,7 +107,7 @@ def test_cached_data_that_does_not_fit_fails_the_snapshot(host: PoolHost) -> Non
     """The writes wait for the administrator here, so nothing is lost. [P-SNAP-14]"""
     host.shell(f"echo 0 >{NO_SPACE_TIMEOUT}")
     path = host.volume("a", "1Gi", "fixed", "ext4")
-    host.shell(f"head -c 4M /dev/urandom >/run/case/data; for n in {{1..33}}; do cp /run/case/data {path}$n; done")
+    host.shell(f"head -c 4M /dev/urandom >/run/case/data; for n in {{1..30}}; do cp /run/case/data {path}$n; done")
     host.begin_snapshot("a", "s", "fixed")
     host.until("dmesg | grep out-of-data-space")
     host.ctl("create other 4Mi")
@@ -114,7 +115,7 @@ def test_cached_data_that_does_not_fit_fails_the_snapshot(host: PoolHost) -> Non
     assert host.volumes() == {"a", "other"}
     host.shell("lvextend -q -L 512M vg/fixed")
     ok(host.snapshot("a", "s", "fixed"))
-    host.shell(f"for file in {host.open('s', 'ext4')}{{1..33}}; do cmp $file /run/case/data || exit; done")
+    host.shell(f"for file in {host.open('s', 'ext4')}{{1..30}}; do cmp $file /run/case/data || exit; done")
 
 
 @pytest.mark.long
@@ -172,6 +173,9 @@ def test_no_kill_leaves_a_file_system_frozen(host: PoolHost) -> None:
         assert host.end(f"s{number}").code == "UNAVAILABLE"
         host.shell(f"date >{path}")
         host.until(f"lvmctl snapshot a s{number}")
+    host.kill_at("worker.ran", "lvmctl snapshot a unchecked")
+    host.until("journalctl -u lvmd | grep 'recovered .* vg/unchecked'")
+    assert "unchecked" not in host.volumes()
     host.ctl("unmount a")
 
 

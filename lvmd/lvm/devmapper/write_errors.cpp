@@ -24,6 +24,19 @@ Status record_write_error(dev_t device) {
   return {};
 }
 
+Status record_write_error_if_pool_fails(dev_t device) {
+  ASSIGN_OR_RETURN(auto control, DmControl::open());
+  ASSIGN_OR_RETURN(const auto info, control.info(device));
+  if (!info || info->state.open_count == 0) return {};
+  ASSIGN_OR_RETURN(const auto below, control.dependencies(device));
+  for (const std::uint64_t pool : below) {
+    ASSIGN_OR_RETURN(const auto status, control.status(pool));
+    if (status.contains("out_of_data_space") && status.contains("error_if_no_space"))
+      return record_write_error(device);
+  }
+  return {};
+}
+
 void forget_write_errors_if_unused(int fd, dev_t device) {
   const auto control = DmControl::open();
   const auto info = control ? control->info(device).value_or(std::nullopt) : std::nullopt;

@@ -18,6 +18,10 @@ namespace lvmd::devmapper {
 
 [[nodiscard]] Status record_write_error(dev_t device);
 
+// Records an error if the thin volume is open, and its pool has begun to fail writes for lack of
+// space. Call it after a flush whose result is unknown.
+[[nodiscard]] Status record_write_error_if_pool_fails(dev_t device);
+
 // Forgets earlier errors if `fd` is the only open descriptor of the volume. Call it before a new
 // user gets the volume.
 void forget_write_errors_if_unused(int fd, dev_t device);

@@ -114,8 +114,9 @@ Status WorkerClient::check_disks(const std::optional<RunningStep>& observer) con
   const auto now = monotonic_now();
   if (observer && observer->is_stuck(now)) return stuck(observer->what, observer->since);
   // If the disk hangs while the observer queries LVM, it reports the VG as unavailable instead.
-  if (!queue_.empty() && queue_.front().stage != Stage::kQueued &&
-      now - queue_.front().sent > kStuckAfter)
+  if (std::ranges::any_of(queue_, [now](const Change& change) {
+        return change.stage != Stage::kQueued && now - change.sent > kStuckAfter;
+      }))
     return read_model_.check_available(volume_group_);
   return {};
 }

@@ -1,5 +1,6 @@
 // The methods of VolumeGroupWorker that execute a plan.
 #include <fmt/format.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <functional>
@@ -8,7 +9,7 @@
 
 #include "lib/base/failpoint.hpp"
 #include "lib/base/log.hpp"
-#include "lib/base/reason.hpp"
+#include "lvmd/lvm/devmapper/write_errors.hpp"
 #include "lvmd/volumes/worker/execution/device_checks.hpp"
 #include "lvmd/volumes/worker/execution/event_sink.hpp"
 #include "lvmd/volumes/worker/execution/kernel_state.hpp"
@@ -71,9 +72,13 @@ Status VolumeGroupWorker::take_snapshot(lvm::LvmCommand command,
   if (!lvm_flushes) command.flushed_by_caller();
   const Status taken = executor_.run(command);
   const Status consistent = flushes_.release(source);
-  RETURN_IF_ERROR(taken);
   // LVM ignores the errors of its flush. Nothing has extended the pool since then [P-SNAP-15].
-  if (lvm_flushes) RETURN_IF_ERROR(check_not_full(source.pool));
+  if (lvm_flushes && source.is_active() && source.writable) {
+    RETURN_IF_ERROR(devmapper::record_write_error_if_pool_fails(
+        makedev(source.device->major, source.device->minor)));
+    RETURN_IF_ERROR(check_not_full(source.pool));
+  }
+  RETURN_IF_ERROR(taken);
   return consistent;
 }
 

@@ -10,9 +10,7 @@ namespace lvmd::volumes::worker {
 namespace {
 
 constexpr std::chrono::milliseconds kPostponedInterval{250};
-// The kernel's default for the writes to a full pool is the same.
-constexpr std::chrono::minutes kFullPoolTimeout{1};
-constexpr std::chrono::minutes kFlushTimeout{10};
+constexpr std::chrono::minutes kPostponedTimeout{10};
 // The response waits for the thaw, because the volume cannot be unmounted before it.
 constexpr std::chrono::seconds kThawTimeout{15};
 
@@ -59,8 +57,7 @@ std::optional<ChangeOutcome> ServiceLoop::advance(Change& change) {
   if (change.result)
     return ChangeOutcome{.volume = *change.result, .state = worker_.group().read()};
   const internal::CreateSnapshot& snapshot = change.request.snapshot();
-  const bool is_late = Clock::now() - change.since >
-                       (change.request.has_snapshot() ? kFlushTimeout : kFullPoolTimeout);
+  const bool is_late = Clock::now() - change.since > kPostponedTimeout;
   if (is_late || !worker_.is_waiting(snapshot.device_class(), snapshot.source())) {
     ChangeOutcome outcome = execute(change.request);
     if (worker_.flushes().is_thawing(snapshot.source())) {

@@ -5,6 +5,7 @@
 #include "lib/base/log.hpp"
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
+#include "lvmd/model/health.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -13,6 +14,8 @@ namespace {
 constexpr std::chrono::milliseconds kIdleInterval{2000};
 constexpr std::chrono::milliseconds kFillingInterval{250};
 constexpr std::chrono::seconds kExtensionRetry{5};
+// By default, the kernel gives the writes to a full pool the same time.
+constexpr std::chrono::minutes kFullPoolTimeout{1};
 
 }  // namespace
 
@@ -67,9 +70,15 @@ bool Monitor::will_extend(const model::VolumeGroup& group, const std::string& po
   const auto target = std::ranges::find(targets, pool, &model::ThinPoolTarget::name);
   if (target == targets.end()) return false;
   const model::PoolExtension extension = model::next_extension(group, **target);
-  if (!extension.is_possible()) return extension.awaits_erasure;
-  if (Pool& known = pools_[pool]; !known.has_failed) due_ = known.retry_at = {};
-  return true;
+  Pool& known = pools_[pool];
+  if (extension.is_possible() && !known.has_failed) due_ = known.retry_at = {};
+  const bool is_expected = extension.is_possible() || extension.awaits_erasure;
+  if (!is_expected || !model::is_out_of_data_space(*group.find(pool))) {
+    known.full_since.reset();
+    return is_expected;
+  }
+  if (!known.full_since) known.full_since = Clock::now();
+  return Clock::now() - *known.full_since < kFullPoolTimeout;
 }
 
 bool Monitor::extend_pools() {
@@ -102,9 +111,8 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   // The observer reports a group that cannot be read, and knows when to look for it again.
   if (!group_.access() || recovery_.failures().contains(target.name)) return false;
   model::VgState state = group_.read();
-  // The erasures then notice that the pool needs space. Their failure must not keep it from
-  // growing.
-  if (state.group) static_cast<void>(erasures_.reclaim_and_schedule(state));
+  // This also tells the erasures that the pool needs space.
+  const Status reclaimed = state.group ? erasures_.reclaim_and_schedule(state) : Status{};
   const model::LogicalVolume* const lv = state.group ? state.group->find(target.name) : nullptr;
   if (lv == nullptr) return false;
   group_id_ = state.group->id;
@@ -112,7 +120,8 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   const Plan plan = plan_pool_extension(*state.group, target);
   if (plan.commands.empty()) return false;
   const std::string path = executor_.path(target.name);
-  const Status done = execute_(plan, state);
+  // Free extents may hold old data then, which only a pool that zeroes its chunks hides.
+  const Status done = !reclaimed && model::skips_zeroing(*lv) ? reclaimed : execute_(plan, state);
   recovery_.set_warning("extension of " + target.name,
                         done ? ""
                              : fmt::format("cannot extend thin pool {}: {}. lvmd keeps trying",
@@ -120,6 +129,7 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   pool.has_failed = !done;
   if (!done) return true;
   pool.retry_at = {};
+  pool.full_since.reset();
   due_ = Clock::now() + kFillingInterval;
   log::notice(fmt::format("extended thin pool {}, which had reached its threshold", path),
               {{log::kVg, executor_.volume_group()}, {log::kLv, target.name}});

@@ -49,7 +49,8 @@ class Monitor {
   // Returns true if the kernel reports that the pool is out of data space. Reads no disk.
   [[nodiscard]] bool is_full(const std::string& pool) const;
 
-  // Returns true if lvmd expects to extend the pool. Makes step() due if that is possible now.
+  // Returns true if lvmd expects to extend the pool soon [P-GROW-4]. Makes step() due if that is
+  // possible now.
   [[nodiscard]] bool will_extend(const model::VolumeGroup& group, const std::string& pool);
 
  private:
@@ -60,6 +61,8 @@ class Monitor {
     // Before this time, lvmd does not repeat an extension that has failed or is impossible.
     Clock::time_point retry_at{};
     bool has_failed = false;
+    // Since when the pool has been out of data space without an extension.
+    std::optional<Clock::time_point> full_since{};
   };
 
   void enforce_limits();

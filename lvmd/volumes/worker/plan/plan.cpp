@@ -121,6 +121,14 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
       .commands = {create_command(spec, volume)},
       .intent = intent_of(Intent::Kind::kCreate, group, request.name, nullptr, spec.ownership),
       .metadata_increase = model::max_metadata_bytes(variable_tags(spec), layout.areas())};
+  // LVM writes zeros to an active new volume of such a pool. If another volume filled the pool
+  // meanwhile, LVM would wait with the lock that the extension needs.
+  if (device_class.is_thin() && !volume.udev_sync &&
+      model::skips_zeroing(*group.find(device_class.thin_pool->name))) {
+    plan.commands.front().option("-a", "n");
+    plan.commands.push_back(
+        activate_command(fmt::format("{}/{}", group.name, request.name)).without_udev_sync());
+  }
   if (!arguments.empty())
     plan.min_size_dry_run = min_size_create_dry_run(spec, volume, group.extent_size);
   if (!certain) plan.no_space = certain.error();

@@ -133,6 +133,10 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
     RETURN_IF_ERROR(undo_snapshot_message(reader, group, lv));
     return Progress::kContinue;
   }
+  // Nobody has checked that the source was still flushed and frozen at the snapshot.
+  if (const auto* const source = group.find(intent.ownership.source);
+      source != nullptr && source->writable && source->device && source->device->open_count > 0)
+    return remove(group, lv, intent, reader, executor);
   if (const auto next = next_step(group, lv, intent)) {
     auto done = run(executor, *next);
     if (done || done.error().reason != reason::kLvmFailed) return done;

@@ -90,6 +90,8 @@ Result<bool> Flushes::prepare(const model::VolumeGroup& group, const model::Logi
                 "source_volume {} is suspended: try again, or run `dmsetup "
                 "resume {}`",
                 source.name, source.path);
+  if (const Flush* const earlier = find(source.name); earlier != nullptr && earlier->has_thawed())
+    forget(source.name);
   const Flush* const flush = find(source.name);
   if (flush == nullptr) return start(source, *device);
   if (is_flushing(source.name)) return false;
@@ -125,8 +127,7 @@ Status Flushes::release(const model::LogicalVolume& source) {
     flush->receive();
     flush->process.input.reset();
     if (flush->reported(FlushReport::kNeedsFreeze)) is_consistent = true;
-    if (flush->reported(FlushReport::kFrozen))
-      is_consistent = flush->reports.size() == 1 && flush->process.output;
+    if (flush->reported(FlushReport::kFrozen)) is_consistent = !flush->has_thawed();
   }
   if (is_consistent) return {};
   return fail(Code::kAborted,

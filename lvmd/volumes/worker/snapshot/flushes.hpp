@@ -69,6 +69,10 @@ class Flushes {
     [[nodiscard]] bool reported(FlushReport report) const {
       return reports.starts_with(static_cast<char>(report));
     }
+    // True if a freeze has expired, or if its process has died.
+    [[nodiscard]] bool has_thawed() const {
+      return reported(FlushReport::kFrozen) && (reports.size() > 1 || !process.output);
+    }
   };
 
   [[nodiscard]] Result<bool> start(const model::LogicalVolume& source,
