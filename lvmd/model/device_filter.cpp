@@ -27,7 +27,7 @@ std::optional<std::string> pattern_of(std::string_view path) {
 
 }  // namespace
 
-std::optional<std::string> only_devices(std::span<const std::string> paths) {
+std::optional<std::string> only_devices(std::span<const std::string> paths, Hints hints) {
   // --devices is not an option: LVM 2.03.16 then uses freed memory if a process runs several
   // commands. Hints are off because LVM rewrites the hints file whenever the filter differs. udev's
   // device list is off because LVM needs several seconds to read a thousand devices from it.
@@ -43,10 +43,10 @@ std::optional<std::string> only_devices(std::span<const std::string> paths) {
   }
   // The section syntax needs no spaces, which would split the argument.
   return fmt::format(
-      R"(devices{{use_devicesfile=0}}devices{{hints="none"}})"
+      R"(devices{{use_devicesfile=0}}{})"
       R"(devices{{obtain_device_list_from_udev=0}}devices{{global_filter=["a|.*|"]}})"
       R"(devices{{scan=[{}]}}devices{{filter=[{}"r|.*|"]}})",
-      scan, filter);
+      hints == Hints::kOff ? R"(devices{hints="none"})" : "", scan, filter);
 }
 
 }  // namespace lvmd::model

@@ -135,7 +135,75 @@ std::vector<std::string> accepted_nodes(const std::vector<HostDevice>& devices,
   return nodes;
 }
 
+bool host_accepts(const std::string& configuration, const std::vector<std::string>& names) {
+  return filter_accepts(setting_in(configuration, "global_filter"), names) &&
+         filter_accepts(setting_in(configuration, "filter"), names);
+}
+
+// Tries the host's filters on the names that the devices of a future claim will have.
+std::vector<std::string> exposed_kinds(const std::vector<HostDevice>& devices,
+                                       const std::string& configuration) {
+  std::vector<std::string> kinds;
+  if (std::ranges::count(strings_in(setting_in(configuration, "scan")), std::string{"/dev"}) == 0)
+    return kinds;
+  // kubelet takes the first free loop device.
+  constexpr int kLoopDevices = 128;
+  for (int i = 0; i < kLoopDevices && kinds.empty(); ++i)
+    if (const std::string loop = fmt::format("/dev/loop{}", i);
+        std::ranges::count(devices, loop, &HostDevice::node) == 0 &&
+        host_accepts(configuration, {loop, fmt::format("/dev/block/7:{}", i)}))
+      kinds.emplace_back("kubelet's loop devices");
+  const auto accepts_mapped = [&configuration](const std::string& name) {
+    return host_accepts(configuration,
+                        {"/dev/dm-999", "/dev/mapper/" + name, "/dev/disk/by-id/dm-name-" + name});
+  };
+  const std::string volume = "vg-00000000--0000--4000--8000--000000000000";
+  if (accepts_mapped(volume + "-lvmdcrypt")) kinds.emplace_back("open encrypted volumes");
+  if (setting_in(configuration, "scan_lvs") != "0" && accepts_mapped(volume))
+    kinds.emplace_back("active volumes");
+  return kinds;
+}
+
 }  // namespace
+
+std::optional<std::filesystem::path> devices_file(const std::string& configuration) {
+  const std::string name = without_quotes(setting_in(configuration, "devicesfile"));
+  std::filesystem::path file = system_directory() / "devices" / name;
+  std::error_code error;
+  if (setting_in(configuration, "use_devicesfile") != "1" || name.empty() ||
+      !std::filesystem::exists(file, error))
+    return std::nullopt;
+  return file;
+}
+
+std::vector<std::string> exposed_devices(const std::vector<HostDevice>& devices,
+                                         const std::vector<std::string>& unresponsive,
+                                         const std::string& configuration) {
+  const auto file = devices_file(configuration);
+  std::vector<std::string> exposed;
+  if (!file) exposed = exposed_kinds(devices, configuration);
+  if (!exposed.empty()) return exposed;
+  const std::string entries = file ? devices_file_without(whole(*file), {}, {}) : "";
+  const bool scans_volumes = setting_in(configuration, "scan_lvs") != "0";
+  NamesByNumber names;
+  for (const std::string& directory : strings_in(setting_in(configuration, "scan")))
+    add_names(directory, names);
+  for (const auto& [number, paths] : names) {
+    std::error_code error;
+    const auto directory = std::filesystem::canonical(directory_of(number), error);
+    const std::string name = directory.filename();
+    if (error || first_line(directory / "size") == "0" ||
+        std::ranges::count(devices, number, &HostDevice::number) != 0 ||
+        std::ranges::count(unresponsive, name) != 0 ||
+        std::ranges::count(unresponsive, directory.parent_path().filename().string()) != 0 ||
+        (!scans_volumes && first_line(directory / "dm/uuid").starts_with("LVM-")))
+      continue;
+    if (file ? devices_file_without(entries, paths, ids_of(name)) != entries
+             : host_accepts(configuration, paths))
+      exposed.push_back("/dev/" + name);
+  }
+  return exposed;
+}
 
 std::string without_quotes(std::string text) {
   std::erase(text, '"');
@@ -221,7 +289,7 @@ std::string devices_file_without(const std::string& text, const std::vector<std:
   return kept;
 }
 
-Status HiddenDevices::copy_configuration(const std::string& devices_file, const std::string& text) {
+Status HiddenDevices::copy_configuration(const std::string& file_name, const std::string& text) {
   std::string name = kCopy;
   if (::mkdtemp(name.data()) == nullptr) return fail_errno(errno, name);
   directory_ = name;
@@ -233,7 +301,7 @@ Status HiddenDevices::copy_configuration(const std::string& devices_file, const 
       std::filesystem::create_symlink(entry->path(), directory_ / entry->path().filename(), error);
   if (!error) std::filesystem::create_directory(directory_ / "devices", error);
   if (error) return fail(Code::kInternal, "{}: {}", name, error.message());
-  const std::filesystem::path copy = directory_ / "devices" / devices_file;
+  const std::filesystem::path copy = directory_ / "devices" / file_name;
   std::ofstream file{copy};
   file << text;
   file.close();
@@ -246,11 +314,8 @@ Result<HiddenDevices> HiddenDevices::all_but(const std::vector<HostDevice>& devi
                                              const std::vector<std::string>& unresponsive,
                                              const std::string& configuration) {
   HiddenDevices hidden;
-  const std::string name = without_quotes(setting_in(configuration, "devicesfile"));
-  const std::filesystem::path file = system_directory() / "devices" / name;
-  std::error_code error;
-  if (setting_in(configuration, "use_devicesfile") != "1" || name.empty() ||
-      !std::filesystem::exists(file, error)) {
+  const auto file = devices_file(configuration);
+  if (!file) {
     auto settings = model::only_devices(accepted_nodes(devices, configuration));
     if (!settings) return fail(Code::kInternal, "cannot build an LVM filter from the device names");
     hidden.settings_ = std::move(*settings);
@@ -264,8 +329,8 @@ Result<HiddenDevices> HiddenDevices::all_but(const std::vector<HostDevice>& devi
   }
   const bool search = without_quotes(setting_in(configuration, "search_for_devnames")) != "none";
   const std::string text =
-      devices_file_without(restrict_devices_file(whole(file), devices, search), paths, ids);
-  RETURN_IF_ERROR(hidden.copy_configuration(name, text));
+      devices_file_without(restrict_devices_file(whole(*file), devices, search), paths, ids);
+  RETURN_IF_ERROR(hidden.copy_configuration(file->filename(), text));
   // LVM would search all devices for the PV of an entry that matches none.
   hidden.settings_ = R"(devices{hints="none"}devices{search_for_devnames="none"})";
   if (!setting_in(configuration, "device_ids_refresh").empty())

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,13 +35,23 @@ class HiddenDevices {
 
  private:
   HiddenDevices() = default;
-  [[nodiscard]] Status copy_configuration(const std::string& devices_file, const std::string& text);
+  [[nodiscard]] Status copy_configuration(const std::string& file_name, const std::string& text);
 
   std::string settings_;
   std::vector<std::string> environment_;
   // The temporary copy of LVM's configuration directory. Empty if the host uses no devices file.
   std::filesystem::path directory_;
 };
+
+// Returns the path of the host's devices file, or nullopt if LVM uses none.
+[[nodiscard]] std::optional<std::filesystem::path> devices_file(const std::string& configuration);
+
+// Describes the devices of tenants that LVM reads with the host's configuration alone: the kinds
+// that it would read in future, or else the paths of present ones. The arguments are those of
+// HiddenDevices::all_but(). Reads no device.
+[[nodiscard]] std::vector<std::string> exposed_devices(const std::vector<HostDevice>& devices,
+                                                       const std::vector<std::string>& unresponsive,
+                                                       const std::string& configuration);
 
 // Returns the value of `key` in lvmconfig's output, or an empty string if the key is missing.
 [[nodiscard]] std::string setting_in(const std::string& configuration, std::string_view key);

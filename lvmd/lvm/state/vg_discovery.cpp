@@ -62,10 +62,9 @@ Result<std::vector<HostDevice>> VgDiscovery::find_host_devices(
       auto printed = run_lvm(as_query(lvs_tags_command(), *only), limit);
       if (!has_timed_out(printed) && (!printed || printed->out.empty())) {
         // The metadata may be on other PVs of the group.
-        ASSIGN_OR_RETURN(const auto hidden,
-                         HiddenDevices::all_but(devices, hidden_, configuration));
         printed =
-            run_lvm(as_query(lvs_tags_command(), hidden.settings()), limit, hidden.environment());
+            run_query({.configuration = configuration, .devices = devices, .unresponsive = hidden_},
+                      lvs_tags_command(), limit);
       }
       if (has_timed_out(printed)) return std::unexpected(printed.error());
       if (printed)
@@ -100,11 +99,31 @@ Status VgDiscovery::refresh_settings() {
   return printed ? Status{} : std::unexpected(printed.error());
 }
 
-Result<ProgramOutput> VgDiscovery::run_vgs(std::vector<HostDevice>& devices,
-                                           std::chrono::milliseconds limit) {
+Result<HostScan> VgDiscovery::scan_host(std::chrono::milliseconds limit) {
+  ASSIGN_OR_RETURN(auto unresponsive, probe_.unresponsive());
+  if (unresponsive != hidden_ && !unresponsive.empty())
+    log::warning(
+        fmt::format("hiding devices that do not respond: {}", fmt::join(unresponsive, ", ")),
+        {{log::kVg, volume_group_}});
+  hidden_ = std::move(unresponsive);
   ASSIGN_OR_RETURN(const auto configuration, run_lvmconfig(limit));
-  ASSIGN_OR_RETURN(devices, find_host_devices(configuration.out, limit));
-  ASSIGN_OR_RETURN(const auto hidden, HiddenDevices::all_but(devices, hidden_, configuration.out));
+  ASSIGN_OR_RETURN(auto devices, find_host_devices(configuration.out, limit));
+  return HostScan{
+      .configuration = configuration.out, .devices = std::move(devices), .unresponsive = hidden_};
+}
+
+Result<ProgramOutput> VgDiscovery::run_query(const HostScan& host,
+                                             std::vector<std::string> arguments,
+                                             std::chrono::milliseconds limit) const {
+  ASSIGN_OR_RETURN(const auto hidden,
+                   HiddenDevices::all_but(host.devices, host.unresponsive, host.configuration));
+  return run_lvm(as_query(std::move(arguments), hidden.settings()), limit, hidden.environment());
+}
+
+Result<ProgramOutput> VgDiscovery::run_vgs(const HostScan& host,
+                                           std::chrono::milliseconds limit) const {
+  ASSIGN_OR_RETURN(const auto hidden,
+                   HiddenDevices::all_but(host.devices, host.unresponsive, host.configuration));
   std::vector<std::string> arguments = as_query(
       {"vgs", "--noheadings", "-o", "pv_name,pv_uuid,vg_uuid,vg_systemid"}, hidden.settings());
   arguments.push_back(volume_group_);
@@ -120,7 +139,8 @@ Result<ProgramOutput> VgDiscovery::run_vgs(std::vector<HostDevice>& devices,
 }
 
 Result<model::VgAccess> VgDiscovery::identify(const ProgramOutput& printed,
-                                              const std::vector<HostDevice>& devices) {
+                                              const std::vector<HostDevice>& devices,
+                                              bool may_record) {
   auto access = parse_access(printed, volume_group_);
   if (!access) return access;
   for (std::string& path : access->devices) {
@@ -138,7 +158,7 @@ Result<model::VgAccess> VgDiscovery::identify(const ProgramOutput& printed,
     if (!device->backing.empty()) access->backings[path] = device->backing;
   }
   std::ranges::sort(access->devices);
-  if (!recorded_) {
+  if (!recorded_ && may_record) {
     if (const auto written = record_uuid(record_, access->uuid); !written) {
       unrecorded_ = access->uuid;
       log::warning(fmt::format("cannot record the UUID of volume group {} yet: {}", volume_group_,
@@ -154,6 +174,13 @@ Result<model::VgAccess> VgDiscovery::identify(const ProgramOutput& printed,
   return std::unexpected(same.error());
 }
 
+Result<model::VgAccess> VgDiscovery::find_group(const HostScan& host,
+                                                std::chrono::milliseconds limit) {
+  recorded_ = recorded_uuid(record_);
+  ASSIGN_OR_RETURN(const auto printed, run_vgs(host, limit));
+  return identify(printed, host.devices, /*may_record=*/false);
+}
+
 bool VgDiscovery::record_has_changed() const { return recorded_uuid(record_) != recorded_; }
 
 void VgDiscovery::retry_record() {
@@ -167,15 +194,9 @@ Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
   if (failure_ && !hidden_.empty() && probe_.still_unresponsive() == hidden_)
     return std::unexpected(*failure_);
   failure_.reset();
-  ASSIGN_OR_RETURN(auto unresponsive, probe_.unresponsive());
-  if (unresponsive != hidden_ && !unresponsive.empty())
-    log::warning(
-        fmt::format("hiding devices that do not respond: {}", fmt::join(unresponsive, ", ")),
-        {{log::kVg, volume_group_}});
-  hidden_ = std::move(unresponsive);
-  std::vector<HostDevice> devices;
-  const auto printed = run_vgs(devices, limit);
-  if (printed) return identify(*printed, devices);
+  const auto host = scan_host(limit);
+  const auto printed = host ? run_vgs(*host, limit) : std::unexpected(host.error());
+  if (printed) return identify(*printed, host->devices, /*may_record=*/true);
   Error error =
       make_error(Code::kUnavailable, "LVM finds no volume group {} that this host may use: {}",
                  volume_group_, printed.error().message);

@@ -41,6 +41,15 @@ struct LvmSettings {
   unsigned autoextend_percent = 100;
 };
 
+// The devices that LVM may read at one moment, before the host's own filters apply.
+struct HostScan {
+  // The output of lvmconfig.
+  std::string configuration;
+  std::vector<HostDevice> devices;
+  // The kernel names of the devices that hang.
+  std::vector<std::string> unresponsive;
+};
+
 // Not thread-safe.
 class VgDiscovery {
  public:
@@ -62,6 +71,17 @@ class VgDiscovery {
   //                       hang. The caller should retry soon.
   [[nodiscard]] Result<model::VgAccess> query(std::chrono::milliseconds limit = kDiscoveryTimeout);
 
+  // The two steps of query(), for a caller that must not record a UUID. They return LVM's errors
+  // unchanged.
+  [[nodiscard]] Result<HostScan> scan_host(std::chrono::milliseconds limit);
+  [[nodiscard]] Result<model::VgAccess> find_group(const HostScan& host,
+                                                   std::chrono::milliseconds limit);
+
+  // Runs an LVM command that changes nothing on the devices of `host`. Does not take LVM's locks.
+  [[nodiscard]] Result<ProgramOutput> run_query(const HostScan& host,
+                                                std::vector<std::string> arguments,
+                                                std::chrono::milliseconds limit) const;
+
   // Returns the settings that the last query() or refresh_settings() read.
   [[nodiscard]] const LvmSettings& settings() const { return settings_; }
   // Reloads the settings without reading any device. Keeps the previous settings if LVM fails.
@@ -75,13 +95,13 @@ class VgDiscovery {
 
  private:
   [[nodiscard]] Result<ProgramOutput> run_lvmconfig(std::chrono::milliseconds limit);
-  // Sets `devices` to the devices that LVM was allowed to read.
-  [[nodiscard]] Result<ProgramOutput> run_vgs(std::vector<HostDevice>& devices,
-                                              std::chrono::milliseconds limit);
+  [[nodiscard]] Result<ProgramOutput> run_vgs(const HostScan& host,
+                                              std::chrono::milliseconds limit) const;
   [[nodiscard]] Result<std::vector<HostDevice>> find_host_devices(
       const std::string& configuration, std::chrono::milliseconds limit) const;
   [[nodiscard]] Result<model::VgAccess> identify(const ProgramOutput& printed,
-                                                 const std::vector<HostDevice>& devices);
+                                                 const std::vector<HostDevice>& devices,
+                                                 bool may_record);
   [[nodiscard]] Result<ProgramOutput> run_lvm(
       std::vector<std::string> arguments, std::chrono::milliseconds limit,
       const std::vector<std::string>& environment = {}) const;
