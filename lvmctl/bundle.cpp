@@ -11,6 +11,7 @@
 #include "lib/base/process.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmctl/host.hpp"
+#include "lvmctl/lvm.hpp"
 
 namespace lvmd::ctl {
 namespace {
@@ -78,8 +79,8 @@ Status fill(const std::string& directory, const Options& options, const std::str
       {"dmsetup", {"dmsetup", "status", "--noflush"}},
       {"lvm-version", {"lvm", "version"}},
       {"lvmconfig", {"lvm", "lvmconfig", "--type=diff"}},
-      {"pvs", {"lvm", "pvs"}},
-      {"lvs", {"lvm", "lvs", "--all", "--options=+segtype,devices"}}};
+      {"pvs", lvm_query({"pvs"})},
+      {"lvs", lvm_query({"lvs", "--all", "--options=+segtype,devices"})}};
   for (const auto& [name, command] : commands)
     RETURN_IF_ERROR(collect(fmt::format("{}/{}", directory, name), command));
   return {};

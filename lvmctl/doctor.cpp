@@ -16,6 +16,7 @@
 #include "lvmctl/commands.hpp"
 #include "lvmctl/features.hpp"
 #include "lvmctl/host.hpp"
+#include "lvmctl/lvm.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/usage.hpp"
 #include "lvmctl/volumes.hpp"
@@ -184,29 +185,38 @@ std::string check_config(Report& report, const std::string& path) {
 }
 
 std::string check_storage(Report& report, const HostConfig& config) {
-  const auto groups = lvm_report("vgs", "vg_name,vg_missing_pv_count");
-  const auto lvs = groups ? lvm_report("lvs", "lv_full_name,segtype") : groups;
-  if (!lvs) {
-    report.error(lvs.error().message, "check the disks, and the kernel's log");
-    return {};
-  }
   for (const auto& [name, pools] : config.volume_groups) {
-    const auto found = std::ranges::find(*groups, name, [](const auto& row) { return row[0]; });
-    if (found == groups->end()) {
+    const auto view = read_lvm(name);
+    if (!view) {
+      report.error(view.error().message, "check the disks, and the kernel's log");
+      continue;
+    }
+    const LvmGroup& found = view->group;
+    if (found.uuid.empty()) {
       report.error(fmt::format("LVM finds no volume group {}", name),
                    "attach its disks, or create it with `lvmctl setup --disk DISK`");
       continue;
     }
-    if ((*found)[1] != "0")
-      report.error(fmt::format("volume group {} lacks {} of its disks", name, (*found)[1]),
+    if (found.missing_disks != 0)
+      report.error(fmt::format("volume group {} lacks {} of its disks", name, found.missing_disks),
                    "attach them again; `pvs` shows which ones are missing");
     for (const std::string& pool : pools)
-      if (const std::string path = fmt::format("{}/{}", name, pool);
-          std::ranges::count(*lvs, Row{path, "thin-pool"}) == 0)
-        report.error(fmt::format("there is no thin pool {}", path),
+      if (!found.has_pool(pool))
+        report.error(fmt::format("there is no thin pool {}/{}", name, pool),
                      fmt::format("create it with `lvmctl setup --volume-group {}`", name));
   }
   return "all volume groups and thin pools exist";
+}
+
+std::string check_device_filter(Report& report) {
+  const auto exposed = exposed_devices();
+  if (!exposed)
+    report.warn(exposed.error().message, "check /etc/lvm/lvm.conf");
+  else if (!exposed->empty())
+    report.warn(fmt::format("LVM commands that you run can read what pods write to {}",
+                            fmt::join(*exposed, " and ")),
+                "hide these devices from LVM, as \"The content of volumes\" in lvmd(8) describes");
+  return "LVM commands that you run do not read the content of volumes";
 }
 
 // kubelet records the driver of each mounted volume in a file beside the mount point.
@@ -328,6 +338,7 @@ Report examine_host(const Options& options) {
       return "";
     });
   } else {
+    report.examine("device filter", check_device_filter);
     if (!config.volume_groups.empty())
       report.examine("storage", [&](Report& r) { return check_storage(r, config); });
     if (exists(options.config_path))

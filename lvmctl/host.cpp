@@ -135,24 +135,6 @@ Result<std::string> query(const std::vector<std::string>& command) {
   return std::move(output.out);
 }
 
-Result<std::vector<std::vector<std::string>>> lvm_report(const std::string& report,
-                                                         const std::string& columns) {
-  // The settings keep lvm.conf from changing the form of the report.
-  const std::string settings =
-      "--config=log{report_command_log=0 command_names=0 silent=0} report{aligned=0 prefixes=0 "
-      "columns_as_rows=0 compact_output=0 compact_output_cols=\"\" list_item_separator=\",\"}";
-  ASSIGN_OR_RETURN(const auto text,
-                   query({"lvm", report, "--noheadings", "--separator=|", "--units=b", "--nosuffix",
-                          "--reportformat=basic", "--options=" + columns, settings}));
-  std::vector<std::vector<std::string>> rows;
-  const auto width = static_cast<std::size_t>(std::ranges::count(columns, ',')) + 1;
-  for (std::string line : split(text, '\n'))
-    if (auto row = split(line.erase(0, line.find_first_not_of(' ')), '|');
-        !line.empty() && row.size() == width)
-      rows.push_back(std::move(row));
-  return rows;
-}
-
 std::string unit_property(const std::string& unit, const std::string& property) {
   return split(query({"systemctl", "show", "--value", "--property", property, unit}).value_or(""),
                '\n')

@@ -1,4 +1,4 @@
-// Queries of the host that work while lvmd is down: lvmd.yaml, LVM, systemd and kubelet.
+// Queries of the host that work while lvmd is down: lvmd.yaml, systemd and kubelet.
 #pragma once
 
 #include <cstdint>
@@ -37,11 +37,6 @@ struct HostConfig {
 
 // Runs a program that changes nothing, and returns its standard output. Kills it after a minute.
 [[nodiscard]] Result<std::string> query(const std::vector<std::string>& command);
-
-// Runs `lvm REPORT`, where REPORT is pvs, vgs or lvs. Returns one row for each object, with the
-// `columns` in their order, and sizes in bytes.
-[[nodiscard]] Result<std::vector<std::vector<std::string>>> lvm_report(const std::string& report,
-                                                                       const std::string& columns);
 
 // Returns a property of a systemd unit, such as ActiveState, or "" if systemd does not respond.
 [[nodiscard]] std::string unit_property(const std::string& unit, const std::string& property);

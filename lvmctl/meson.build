@@ -15,6 +15,7 @@ lvmctl = static_library(
   'features.cpp',
   'host.cpp',
   'listing.cpp',
+  'lvm.cpp',
   'output.cpp',
   'repository.cpp',
   'setup.cpp',

@@ -12,6 +12,7 @@
 #include "lib/api/names.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmctl/host.hpp"
+#include "lvmctl/lvm.hpp"
 #include "lvmctl/setup_storage.hpp"
 #include "lvmctl/terminal.hpp"
 
@@ -191,9 +192,9 @@ Status start_units(const std::string& config_path, const std::vector<std::string
 }
 
 Status wait_until_healthy(const std::string& socket_path, const std::string& volume_group) {
-  ASSIGN_OR_RETURN(const auto pvs, lvm_report("pvs", "pv_name,vg_name"));
+  ASSIGN_OR_RETURN(const auto view, read_lvm(volume_group));
   // lvmd needs a moment to notice a new disk.
-  const auto disks = std::ranges::count(pvs, volume_group, [](const auto& row) { return row[1]; });
+  const auto disks = std::ssize(view.group.devices);
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes{1};
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds{250})) {
     ASSIGN_OR_RETURN(auto daemon, Daemon::connect(socket_path, Daemon::Access::kWrite));
@@ -204,7 +205,7 @@ Status wait_until_healthy(const std::string& socket_path, const std::string& vol
       return fail(Code::kFailedPrecondition,
                   "the running lvmd does not know volume group {}: run `systemctl reload lvmd`",
                   volume_group);
-    if (group->healthy() && group->disks_size() == disks) return {};
+    if (group->healthy() && group->disks_size() >= disks) return {};
     if (std::chrono::steady_clock::now() > deadline)
       return fail(Code::kUnavailable, "lvmd cannot use volume group {} yet: {}", volume_group,
                   group->message());

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <memory>
 #include <set>
 #include <sstream>
 
@@ -20,13 +21,13 @@
 #include "lib/base/state_directory.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmctl/host.hpp"
+#include "lvmctl/lvm.hpp"
 #include "lvmctl/terminal.hpp"
 
 namespace lvmd::ctl {
 namespace {
 
 constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
-constexpr std::uint64_t kExtentBytes = 4 * kMiB;
 // LVM's default of 1 MiB has room for only about 700 volumes.
 constexpr const char* kMetadataArea = "--metadatasize=16m";
 // What a PV needs before its first extent.
@@ -34,35 +35,55 @@ constexpr std::uint64_t kDiskOverhead = 20 * kMiB;
 constexpr std::uint64_t kMinDiskBytes = 64 * kMiB;
 // lvmd-loop.service attaches this file.
 constexpr const char* kLoopFile = "/var/lib/lvmd/loop.img";
-// lvcreate commits a pool as a linear LV first. The tag shows that such an LV has no data.
+// lvcreate commits a pool as a small linear LV first. The tag shows that setup has made that LV.
 constexpr const char* kPoolTag = "lvmctl-setup";
 
-using Rows = std::vector<std::vector<std::string>>;
+// The volume group that the steps change. Copies share the UUID, which the first step may create.
+class Target {
+ public:
+  Target(std::string name, const std::string& uuid)
+      : name_(std::move(name)), uuid_(std::make_shared<std::string>(uuid)) {}
 
-struct Group {
-  bool exists = false;
-  std::uint64_t size_bytes = 0;
-  std::uint64_t free_bytes = 0;
-  std::uint64_t extent_bytes = kExtentBytes;
+  [[nodiscard]] const std::string& name() const { return name_; }
+
+  // Each step reads the host again, because any time can pass before the user confirms the plan.
+  [[nodiscard]] Result<LvmView> read(bool must_exist,
+                                     const std::vector<std::string>& disks = {}) const {
+    ASSIGN_OR_RETURN(auto view, read_lvm(name_, disks));
+    if (must_exist && uuid_->empty()) *uuid_ = view.group.uuid;
+    if (view.group.uuid == *uuid_ && must_exist != uuid_->empty()) return view;
+    return fail(
+        Code::kFailedPrecondition,
+        "volume group {} has been created, removed or replaced since the plan: repeat this command",
+        name_);
+  }
+
+ private:
+  std::string name_;
+  std::shared_ptr<std::string> uuid_;
 };
 
-Result<Group> read_group(const std::string& name) {
-  ASSIGN_OR_RETURN(const auto groups, lvm_report("vgs", "vg_name,vg_size,vg_free,vg_extent_size"));
-  const auto number = [](const std::string& text) {
-    return parse_number<std::uint64_t>(text).value_or(0);
-  };
-  for (const auto& row : groups)
-    if (row[0] == name)
-      return Group{.exists = true,
-                   .size_bytes = number(row[1]),
-                   .free_bytes = number(row[2]),
-                   .extent_bytes = std::max<std::uint64_t>(number(row[3]), 1)};
-  return Group{};
+// The volume group after the steps that are planned so far.
+struct Group {
+  Target target;
+  bool exists = false;
+  LvmGroup state;
+};
+
+// LVM's commands take no UUID, but on the devices of `view` only one volume group has the name.
+Status run_lvm(const LvmView& view, std::vector<std::string> arguments) {
+  arguments.insert(arguments.begin(), "lvm");
+  arguments.push_back("--config=" + view.settings);
+  return execute(arguments);
 }
 
 dev_t device_number(const std::string& path) {
   struct stat status{};
   return ::stat(path.c_str(), &status) == 0 && S_ISBLK(status.st_mode) ? status.st_rdev : 0;
+}
+
+bool is_member(const LvmGroup& group, const std::string& disk) {
+  return std::ranges::count(group.devices, device_number(disk), device_number) > 0;
 }
 
 // Describes the partitions and holders of the device, or returns "".
@@ -91,63 +112,84 @@ Result<std::set<std::string>> signatures_of(const std::string& disk) {
 }
 
 // Returns the size of a disk that may be added, or 0 if it is in the volume group already.
-Result<std::uint64_t> check_disk(const std::string& disk, const std::string& volume_group,
-                                 const Rows& pvs) {
+Result<std::uint64_t> check_disk(const std::string& disk, const LvmView& view) {
   const dev_t device = device_number(disk);
   if (device == 0)
     return fail(Code::kInvalidArgument, "--disk {} is not a block device: `lsblk` lists the disks",
                 disk);
-  const auto pv =
-      std::ranges::find(pvs, device, [](const auto& row) { return device_number(row[0]); });
-  if (pv != pvs.end() && (*pv)[1] == volume_group) return 0;
+  if (is_member(view.group, disk)) return 0;
   const auto refuse = [&disk](const std::string& finding, const std::string& remedy = "") {
     return fail(Code::kFailedPrecondition, "{} {}: choose an empty disk{}", disk, finding, remedy);
   };
-  if (pv != pvs.end() && !(*pv)[1].empty())
-    return refuse("belongs to volume group " + (*pv)[1],
-                  ", or use that group with --volume-group " + (*pv)[1]);
-  if (first_line(fmt::format("/sys/dev/block/{}:{}/dm/uuid", major(device), minor(device)))
-          .starts_with("LVM-"))
-    return refuse("is a logical volume");
+  const auto sysfs = fmt::format("/sys/dev/block/{}:{}/", major(device), minor(device));
+  if (first_line(sysfs + "dm/uuid").starts_with("LVM-")) return refuse("is a logical volume");
+  const std::uint64_t size =
+      512 * parse_number<std::uint64_t>(first_line(sysfs + "size")).value_or(0);
+  if (size == 0) return refuse("has the size 0");
+  if (!view.disks.contains(disk))
+    return refuse("lies on a volume that lvmd manages, or does not respond");
+  const LvmDisk& known = view.disks.at(disk);
+  if (!known.group.empty())
+    return refuse(
+        "belongs to volume group " + known.group,
+        view.group.uuid.empty() ? ", or use that group with --volume-group " + known.group : "");
   if (const std::string users = users_of(device); !users.empty()) return refuse("has " + users);
   ASSIGN_OR_RETURN(auto signatures, signatures_of(disk));
   // A PV without a volume group has no data. An interrupted vgcreate leaves one.
-  if (pv != pvs.end()) signatures.erase("LVM2_member");
+  if (known.is_pv) signatures.erase("LVM2_member");
   const std::string found = fmt::format("has a signature ({})", fmt::join(signatures, ", "));
   UniqueFd fd{::open(disk.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)};
   if (!fd && errno == EBUSY)
     return refuse((signatures.empty() ? "" : found + " and ") + "is mounted or otherwise in use");
   if (!signatures.empty())
     return refuse(found, fmt::format(", or destroy its data with `wipefs --all {}`", disk));
-  std::uint64_t size = 0;
   int is_read_only = 0;
-  if (!fd || ::ioctl(fd.get(), BLKGETSIZE64, &size) != 0 ||
-      ::ioctl(fd.get(), BLKROGET, &is_read_only) != 0)
-    return fail_errno(errno, disk);
+  if (!fd || ::ioctl(fd.get(), BLKROGET, &is_read_only) != 0) return fail_errno(errno, disk);
   if (is_read_only != 0) return refuse("is read-only");
   if (size < kMinDiskBytes) return refuse("is smaller than " + format_size(kMinDiskBytes));
-  fd.reset();
-  // Only LVM knows all its filters. In test mode it writes nothing.
-  if (const auto accepted = execute({"lvm", "pvcreate", "--test", disk}); !accepted)
-    return fail(Code::kFailedPrecondition,
-                "LVM does not accept {}: check filter and global_filter in /etc/lvm/lvm.conf ({})",
-                disk, accepted.error().message);
   return size;
 }
 
-void plan_disk(StoragePlan& plan, Group& group, const std::string& name, const std::string& label,
-               std::uint64_t size, const std::function<Result<std::string>()>& device) {
+// Only LVM knows all its filters. In test mode it writes nothing.
+Status check_lvm_accepts(const std::string& disk) {
+  ASSIGN_OR_RETURN(const auto tested, run_to_completion(lvm_query({"pvcreate", "--test", disk})));
+  if (tested.status.succeeded()) return {};
+  return fail(Code::kFailedPrecondition,
+              "LVM does not accept {}: check filter and global_filter in /etc/lvm/lvm.conf ({})",
+              disk, tested.output);
+}
+
+Status add_disk(const Target& target, bool group_exists, const std::string& disk) {
+  ASSIGN_OR_RETURN(const auto view, target.read(group_exists, {disk}));
+  ASSIGN_OR_RETURN(const auto size, check_disk(disk, view));
+  if (size == 0) return {};
+  const std::string& node = view.disks.at(disk).node;
+  // The settings of `view` override the host's filters.
+  RETURN_IF_ERROR(check_lvm_accepts(node));
+  // lvmdevices reads only this disk. Its first run keeps the disk visible after an interruption,
+  // and its second run records the id of the PV.
+  const auto list_disk = [&] {
+    return view.has_devices_file ? execute({"lvm", "lvmdevices", "--adddev", node}) : Status{};
+  };
+  RETURN_IF_ERROR(list_disk());
+  // Without --yes, LVM refuses a disk that has got a signature since the check.
+  RETURN_IF_ERROR(
+      run_lvm(view, {group_exists ? "vgextend" : "vgcreate", kMetadataArea, target.name(), node}));
+  return list_disk();
+}
+
+void plan_disk(StoragePlan& plan, Group& group, const std::string& label, std::uint64_t size,
+               const std::function<Result<std::string>()>& device) {
   plan.steps.push_back(
-      {fmt::format("{} volume group {} with {} ({})", group.exists ? "Extend" : "Create", name,
-                   label, format_size(size)),
-       [name, device, existed = group.exists]() -> Status {
+      {fmt::format("{} volume group {} with {} ({})", group.exists ? "Extend" : "Create",
+                   group.target.name(), label, format_size(size)),
+       [target = group.target, device, existed = group.exists]() -> Status {
          ASSIGN_OR_RETURN(const auto disk, device());
-         // Without --yes, LVM refuses a disk that has got a signature since the check.
-         return execute({"lvm", existed ? "vgextend" : "vgcreate", kMetadataArea, name, disk});
+         return add_disk(target, existed, disk);
        }});
   group.exists = true;
-  group.size_bytes += size - kDiskOverhead;
-  group.free_bytes += size - kDiskOverhead;
+  group.state.size_bytes += size - kDiskOverhead;
+  group.state.free_bytes += size - kDiskOverhead;
 }
 
 // Returns "" if the file is not attached.
@@ -179,8 +221,8 @@ Status create_loop_file(std::uint64_t size) {
   return {};
 }
 
-Status plan_loop(StoragePlan& plan, Group& group, const std::string& name,
-                 const std::string& size_option, const Rows& pvs) {
+Status plan_loop(StoragePlan& plan, Group& group, const std::string& size_option) {
+  const std::string& name = group.target.name();
   ASSIGN_OR_RETURN(std::uint64_t size, parse_size("--loop", size_option));
   if (size < kMinDiskBytes)
     return fail(Code::kInvalidArgument, "--loop {} is too small: pass at least {}", size_option,
@@ -213,50 +255,66 @@ Status plan_loop(StoragePlan& plan, Group& group, const std::string& name,
                   kLoopFile);
   }
   if (!device.empty()) {
-    ASSIGN_OR_RETURN(size, check_disk(device, name, pvs));
+    ASSIGN_OR_RETURN(const auto view, read_lvm(name, {device}));
+    ASSIGN_OR_RETURN(size, check_disk(device, view));
   }
   if (size == 0) return {};
   if (group.exists)
     return fail(Code::kFailedPrecondition,
                 "volume group {} exists, and must not depend on a file: omit --loop", name);
-  plan_disk(plan, group, name, kLoopFile, size, &loop_device);
+  plan_disk(plan, group, kLoopFile, size, &loop_device);
   return {};
 }
 
-Status create_pool(const std::string& volume_group, const std::string& pool,
-                   const std::string& size_option) {
-  ASSIGN_OR_RETURN(const auto group, read_group(volume_group));
-  ASSIGN_OR_RETURN(const auto size, pool_size(size_option, group.free_bytes, group.extent_bytes));
-  return execute({"lvm", "lvcreate", "--type=thin-pool", "--zero=y", "--addtag", kPoolTag,
-                  fmt::format("--size={}b", size.data_bytes),
-                  fmt::format("--poolmetadatasize={}b", size.metadata_bytes), "--name", pool,
-                  volume_group});
+Status create_pool(const Target& target, const std::string& pool, const std::string& size_option) {
+  ASSIGN_OR_RETURN(const auto view, target.read(/*must_exist=*/true));
+  if (view.group.has_pool(pool)) return {};
+  ASSIGN_OR_RETURN(const auto size,
+                   pool_size(size_option, view.group.free_bytes, view.group.extent_bytes));
+  return run_lvm(view, {"lvcreate", "--type=thin-pool", "--zero=y", "--addtag", kPoolTag,
+                        fmt::format("--size={}b", size.data_bytes),
+                        fmt::format("--poolmetadatasize={}b", size.metadata_bytes), "--name", pool,
+                        target.name()});
 }
 
-Status plan_pool(StoragePlan& plan, Group& group, const std::string& name, const std::string& pool,
+// Nothing proves that nobody has written to the LV since the interruption, so it stays.
+Status rename_unfinished_pool(const Target& target, const std::string& pool,
+                              const std::string& uuid, const std::string& new_name) {
+  // The lvcreate of a killed setup may still run. vgs waits for its lock.
+  ASSIGN_OR_RETURN(auto view, target.read(/*must_exist=*/true));
+  RETURN_IF_ERROR(run_lvm(view, {"vgs", target.name()}));
+  ASSIGN_OR_RETURN(view, target.read(/*must_exist=*/true));
+  if (view.group.has_pool(pool) || view.group.volumes[pool].uuid != uuid) return {};
+  RETURN_IF_ERROR(run_lvm(view, {"lvrename", target.name(), pool, new_name}));
+  note(fmt::format("Unless you have put data on it, run `lvmctl remove --force {}`.", new_name));
+  return {};
+}
+
+Status plan_pool(StoragePlan& plan, Group& group, const std::string& pool,
                  const std::string& size_option) {
-  ASSIGN_OR_RETURN(const auto lvs, lvm_report("lvs", "lv_full_name,segtype,lv_tags,lv_size"));
-  const std::string path = name + "/" + pool;
-  if (const auto lv = std::ranges::find(lvs, path, [](const auto& row) { return row[0]; });
-      lv != lvs.end()) {
-    if ((*lv)[1] == "thin-pool") {
-      if (size_option != SetupOptions{}.pool_size)
-        note(fmt::format(
-            "{0} exists, so --pool-size has no effect: `lvextend --size +1G {0}` extends it",
-            path));
-      return {};
-    }
-    if ((*lv)[2] != kPoolTag)
+  const Target target = group.target;
+  LvmGroup& state = group.state;
+  const std::string path = target.name() + "/" + pool;
+  if (state.has_pool(pool)) {
+    if (size_option != SetupOptions{}.pool_size)
+      note(fmt::format(
+          "{0} exists, so --pool-size has no effect: `lvextend --size +1G {0}` extends it", path));
+    return {};
+  }
+  if (const auto lv = state.volumes.find(pool); lv != state.volumes.end()) {
+    if (lv->second.tags != std::vector<std::string>{kPoolTag})
       return fail(Code::kFailedPrecondition,
                   "{} exists and is not a thin pool: choose another name with --thin-pool", path);
-    plan.steps.push_back({fmt::format("Remove {}, which an interrupted setup has left", path),
-                          [path] { return execute({"lvm", "lvremove", "--yes", path}); }});
-    group.free_bytes += parse_number<std::uint64_t>((*lv)[3]).value_or(0);
+    const std::string uuid = lv->second.uuid;
+    const std::string new_name = fmt::format("{}-unfinished-{:.6}", pool, uuid);
+    plan.steps.push_back(
+        {fmt::format("Rename {}, which an interrupted setup has left, to {}", path, new_name),
+         [=] { return rename_unfinished_pool(target, pool, uuid, new_name); }});
   }
-  ASSIGN_OR_RETURN(const auto size, pool_size(size_option, group.free_bytes, group.extent_bytes));
+  ASSIGN_OR_RETURN(const auto size, pool_size(size_option, state.free_bytes, state.extent_bytes));
   plan.steps.push_back({fmt::format("Create thin pool {} ({})", path, format_size(size.data_bytes)),
-                        [=] { return create_pool(name, pool, size_option); }});
-  group.free_bytes -= size.data_bytes + 2 * size.metadata_bytes;
+                        [=] { return create_pool(target, pool, size_option); }});
+  state.free_bytes -= size.data_bytes + 2 * size.metadata_bytes;
   return {};
 }
 
@@ -297,8 +355,10 @@ Result<PoolSize> pool_size(const std::string& option, std::uint64_t free_bytes,
 
 Result<StoragePlan> plan_storage(const SetupOptions& options, const std::string& volume_group,
                                  const std::vector<std::string>& thin_pools) {
-  ASSIGN_OR_RETURN(Group group, read_group(volume_group));
-  ASSIGN_OR_RETURN(const auto pvs, lvm_report("pvs", "pv_name,vg_name"));
+  ASSIGN_OR_RETURN(const auto view, read_lvm(volume_group, options.disks));
+  Group group{.target = {volume_group, view.group.uuid},
+              .exists = !view.group.uuid.empty(),
+              .state = view.group};
   // A disk that appears late must not lead to a second, empty group of the same name.
   if (!group.exists && ctl::exists(vg_uuid_file(kStateDirectory, volume_group)))
     return fail(Code::kFailedPrecondition,
@@ -312,29 +372,28 @@ Result<StoragePlan> plan_storage(const SetupOptions& options, const std::string&
   StoragePlan plan;
   std::set<dev_t> seen;
   for (const std::string& disk : options.disks) {
-    ASSIGN_OR_RETURN(const auto size, check_disk(disk, volume_group, pvs));
-    if (size > 0 && seen.insert(device_number(disk)).second)
-      plan_disk(plan, group, volume_group, disk, size,
-                [path = std::filesystem::absolute(disk).string()] { return path; });
+    ASSIGN_OR_RETURN(const auto size, check_disk(disk, view));
+    if (size == 0 || !seen.insert(device_number(disk)).second) continue;
+    RETURN_IF_ERROR(check_lvm_accepts(view.disks.at(disk).node));
+    plan_disk(plan, group, disk, size, [disk] { return disk; });
   }
   if (!plan.steps.empty() && ctl::exists(kLoopFile)) {
     ASSIGN_OR_RETURN(const auto loop, loop_device());
-    if (std::ranges::count(pvs, std::vector{loop, volume_group}) > 0)
+    if (is_member(view.group, loop))
       return fail(Code::kFailedPrecondition,
                   "volume group {} is a trial in a file, which must not get real disks: end the "
                   "trial as lvmctl(8) describes",
                   volume_group);
   }
-  if (!options.loop_size.empty())
-    RETURN_IF_ERROR(plan_loop(plan, group, volume_group, options.loop_size, pvs));
+  if (!options.loop_size.empty()) RETURN_IF_ERROR(plan_loop(plan, group, options.loop_size));
   if (!group.exists)
     return fail(Code::kInvalidArgument,
                 "there is no volume group {}: pass --disk with an empty disk, --volume-group with "
                 "an existing group, or --loop 10Gi for a trial",
                 volume_group);
   for (const std::string& pool : thin_pools)
-    RETURN_IF_ERROR(plan_pool(plan, group, volume_group, pool, options.pool_size));
-  plan.size_bytes = group.size_bytes;
+    RETURN_IF_ERROR(plan_pool(plan, group, pool, options.pool_size));
+  plan.size_bytes = group.state.size_bytes;
   return plan;
 }
 

@@ -17,7 +17,7 @@ volume_group() {
   local only="devices{dir=\"$directory\" use_devicesfile=0 global_filter=[\"a|^$loop\$|\",\"r|.|\"]}
               backup{backup=0 archive=0} global{activation=0}"
   vgcreate -q --config "$only" -s 512k "$1" "$loop"
-  lvcreate -q --config "$only" -an -Zn -Wn -l 1 -n inner "$1"
+  lvcreate -q --config "$only" -an -Zn -Wn -l 1 -n inner ${tag:+--addtag "$tag"} "$1"
   losetup -d "$loop"
 }
 image_lvm_same_name() { volume_group "$group"; }
@@ -26,6 +26,21 @@ image_lvm_other_name() { volume_group vg_guest; }
 image_lvm_copy() { dd if=/dev/disk/by-id/virtio-data0 bs=1M count=1 iflag=direct status=none | put 0; }
 image_lvm_damaged_text() { image_lvm_copy; noise 4700 200k; }
 image_lvm_damaged_header() { image_lvm_copy; noise 4130 32; }
+# LVM prints the tag as it is, so a report gets a line about the host's pool, before the true one.
+image_lvm_tag_with_newline() {
+  local forged=$'x\n'"$group/pool0|linear|lvmctl-setup"
+  tag=${forged//?/x} volume_group a_guest
+  python3 - "$image" "$forged" <<'END'
+import mmap, os, struct, sys, zlib
+disk, forged, area = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), 0), sys.argv[2].encode(), 4096
+def checksum(data): return struct.pack("<I", zlib.crc32(data, 0xf597a6cf ^ 0xffffffff) ^ 0xffffffff)
+offset, size = struct.unpack_from("<QQ", disk, area + 40)
+text = slice(area + offset, area + offset + size)
+disk[text] = disk[text].replace(b"x" * len(forged), forged)
+disk[area + 56:area + 60] = checksum(disk[text])
+disk[area:area + 4] = checksum(disk[area + 4:area + 512])
+END
+}
 image_lvm_in_partition() { table dos type=8e; volume_group "$group" -o 1M; }
 
 array() {

@@ -99,7 +99,7 @@ def test_setup_continues_after_a_kill_at_each_step(host: Host) -> None:
     kill_after("vgcreate")
     kill_after("vgextend")
     host.shell("lvcreate -q -y -L 8M --addtag lvmctl-setup -n pool0 lvmd")
-    for subcommand in ("lvremove", "lvcreate", "daemon-reload", "enable"):
+    for subcommand in ("lvrename", "lvcreate", "daemon-reload", "enable"):
         kill_after(subcommand)
     assert host.json(setup)["changed"]
     assert not host.json(setup)["changed"]
