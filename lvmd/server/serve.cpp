@@ -42,7 +42,8 @@ constexpr auto kStopInterval = 500ms;
 constexpr auto kLastResponsesTimeout = 500ms;
 
 constexpr int kWantedConnections = 4096;
-constexpr int kFirstConnectionNumber = 256;
+// The lower numbers include a channel to each running mounter.
+constexpr int kFirstConnectionNumber = 768;
 
 // gRPC's default, set explicitly because it is documented [P-WIRE-7].
 constexpr std::size_t kLargestRequest = 4U << 20U;

@@ -4,7 +4,9 @@
 
 #include <sys/types.h>
 
+#include <chrono>
 #include <cstddef>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -15,8 +17,13 @@
 
 namespace lvmd::mounts {
 
-// Limits how many mounters can hang in the kernel.
-inline constexpr std::size_t kMaxMounters = 16;
+// A mounter counts towards kMaxNewMounters only for this time, and then towards the limit of its
+// own volume, so that slow volumes leave room for the others [P-MOUNT-14].
+inline constexpr std::chrono::seconds kMounterIsNewFor{2};
+inline constexpr std::size_t kMaxNewMounters = 16;
+inline constexpr std::size_t kMaxSlowMountersPerVolume = 4;
+// Protects the host from a server that invents volumes.
+inline constexpr std::size_t kMaxMounters = 512;
 // A starting pod needs two jobs for each volume: one stages it, and one publishes it.
 inline constexpr std::size_t kIdleMounters = 2;
 
@@ -24,11 +31,14 @@ inline constexpr std::size_t kIdleMounters = 2;
 // a mount must not be interrupted.
 class Mounters {
  public:
+  using Clock = std::chrono::steady_clock;
+
   explicit Mounters(supervisor::ProgramFile program) : program_(std::move(program)) {}
 
   // Sends the job to an idle or new mounter, and returns the channel on which the mounter replies.
-  // Returns Unavailable while kMaxMounters are busy.
-  [[nodiscard]] Result<ipc::Channel> start(const internal::MountJob& job);
+  // Returns Unavailable at one of the limits above.
+  [[nodiscard]] Result<ipc::Channel> start(const internal::MountJob& job,
+                                           Clock::time_point now = Clock::now());
 
   // Starts mounters until kIdleMounters are idle. Only logs errors, because start() retries.
   void refill();
@@ -39,11 +49,18 @@ class Mounters {
   void reap();
 
  private:
+  struct Running {
+    pid_t pid = 0;
+    std::string subject{};
+    Clock::time_point since{};
+  };
+
+  [[nodiscard]] Status check_room(const std::string& subject, Clock::time_point now) const;
   [[nodiscard]] Result<supervisor::Child> spawn() const;
 
   supervisor::ProgramFile program_;
   // The busy mounters, and the idle ones that were stopped but not yet reaped.
-  std::vector<pid_t> running_;
+  std::vector<Running> running_;
   std::vector<supervisor::Child> idle_;
 };
 

@@ -169,11 +169,26 @@ bool has_group(const volumes::Backend& backend, std::string_view volume_group) {
                            &model::DeviceClass::volume_group) != catalog->device_classes.end();
 }
 
+// A job that names no volume counts for every volume group.
+std::string describe_waits(std::vector<MounterClient::Job> jobs,
+                           const volumes::ReadModel& read_model, std::string_view volume_group) {
+  std::erase_if(jobs, [&](const MounterClient::Job& job) {
+    if (!job.volume_group.empty()) return job.volume_group != volume_group;
+    const auto group = read_model.group(volume_group);
+    return !job.volume.empty() && group && (*group)->find(job.volume) == nullptr;
+  });
+  if (jobs.empty()) return {};
+  if (jobs.size() == 1) return jobs.front().warning();
+  return fmt::format("{}; see the log for {} more slow mount operations", jobs.front().warning(),
+                     jobs.size() - 1);
+}
+
 class ServerModuleImpl final : public ServerModule {
  public:
   ServerModuleImpl(server::Host& host, const internal::ServerSetup& setup,
                    volumes::Backend& backend)
-      : mounters_([&host](const internal::ChildEvent& event) { return host.send(event); }),
+      : backend_(backend),
+        mounters_([&host](const internal::ChildEvent& event) { return host.send(event); }),
         uses_(kubelet_of(setup), failures_,
               [&backend](std::string_view group) { return has_group(backend, group); }),
         service_(host, backend, mounters_, uses_.feed(),
@@ -188,6 +203,9 @@ class ServerModuleImpl final : public ServerModule {
   }
   Status start() override {
     RETURN_IF_ERROR(uses_.start());
+    backend_.health().set_mount_warning([this](std::string_view volume_group) {
+      return describe_waits(mounters_.slow_jobs(), backend_.read_model(), volume_group);
+    });
     return mounters_.open();
   }
 
@@ -217,10 +235,14 @@ class ServerModuleImpl final : public ServerModule {
                              "after lvmd restarts to get the result")
                       .because(reason::kStopping));
   }
-  void detach() override { uses_.stop(); }
+  void detach() override {
+    backend_.health().set_mount_warning(nullptr);
+    uses_.stop();
+  }
 
  private:
-  // Declared first, because the mounters' callbacks record failures.
+  volumes::Backend& backend_;
+  // Declared before the mounters, because their callbacks record failures.
   CallFailures failures_;
   MounterClient mounters_;
   UseWatch uses_;

@@ -11,9 +11,14 @@
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
+#include "lvmd/ipc/mount_job.hpp"
 
 namespace lvmd::mounts {
 namespace {
+
+using Clock = std::chrono::steady_clock;
+constexpr std::chrono::seconds kSlowAfter{10};
+constexpr int kPollMilliseconds = 1000;
 
 Failure mounter_gone(const std::string& problem) {
   return fail(Code::kUnavailable, "lvmd-mounter {}: retry the call to continue", problem)
@@ -58,11 +63,18 @@ void MounterClient::wake() const {
 void MounterClient::submit(internal::MountJob job, Callback done) {
   const auto number = replies_.add(std::move(done));
   if (!number) return;
+  {
+    const internal::VolumeDevice& device = ipc::device_of(job);
+    const std::lock_guard lock{mutex_};
+    jobs_[*number] = {.subject = ipc::subject_of(job),
+                      .volume_group = device.volume_group(),
+                      .volume = device.name().empty() ? job.unmount().close() : device.name(),
+                      .since = Clock::now()};
+  }
   internal::ChildEvent event;
   event.mutable_start_mounter()->set_number(*number);
   event.mutable_start_mounter()->mutable_job()->Swap(&job);
-  if (const auto sent = send_(event); !sent)
-    replies_.complete(*number, std::unexpected(sent.error()));
+  if (const auto sent = send_(event); !sent) complete(*number, std::unexpected(sent.error()));
 }
 
 void MounterClient::started(std::uint64_t number, ipc::Channel channel) {
@@ -74,10 +86,45 @@ void MounterClient::started(std::uint64_t number, ipc::Channel channel) {
 }
 
 void MounterClient::refused(std::uint64_t number, const Error& error) {
-  replies_.complete(number, std::unexpected(error));
+  complete(number, std::unexpected(error));
 }
 
 void MounterClient::end(const Error& error) { replies_.end(std::unexpected(error)); }
+
+void MounterClient::complete(std::uint64_t number, const MountResult& result) {
+  {
+    const std::lock_guard lock{mutex_};
+    jobs_.erase(number);
+  }
+  replies_.complete(number, result);
+}
+
+std::string MounterClient::Job::warning() const {
+  return fmt::format(
+      "a mount operation for {} has been running for {} s: if this lasts, check the kernel log, "
+      "and whether the volume is suspended or its thin pool is full",
+      subject, std::chrono::duration_cast<std::chrono::seconds>(Clock::now() - since).count());
+}
+
+std::vector<MounterClient::Job> MounterClient::slow_jobs() {
+  const std::lock_guard lock{mutex_};
+  std::vector<Job> slow;
+  for (const auto& [number, job] : jobs_)
+    if (job.is_slow) slow.push_back(job);
+  return slow;
+}
+
+bool MounterClient::mark_slow_jobs() {
+  const std::lock_guard lock{mutex_};
+  bool has_others = false;
+  for (auto& [number, job] : jobs_) {
+    if (job.is_slow) continue;
+    job.is_slow = Clock::now() - job.since >= kSlowAfter;
+    if (job.is_slow) log::warning(job.warning());
+    has_others = has_others || !job.is_slow;
+  }
+  return has_others;
+}
 
 void MounterClient::read_replies() {
   for (;;) {
@@ -91,7 +138,7 @@ void MounterClient::read_replies() {
         numbers.push_back(number);
       }
     }
-    if (::poll(polled.data(), polled.size(), -1) < 0) {
+    if (::poll(polled.data(), polled.size(), mark_slow_jobs() ? kPollMilliseconds : -1) < 0) {
       if (errno != EINTR) log::error(errno_error(errno, "poll for mounters").message);
       continue;
     }
@@ -105,7 +152,7 @@ void MounterClient::read_replies() {
         channel = std::move(channels_.extract(numbers[i]).mapped());
       }
       // This does not block for long, because a mounter writes its whole reply at once.
-      replies_.complete(numbers[i], result_of(std::move(channel)));
+      complete(numbers[i], result_of(std::move(channel)));
     }
   }
 }

@@ -2,12 +2,15 @@
 // process that runs one job, such as a mount, and exits. The supervisor starts it.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <mutex>
+#include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "internal/control.pb.h"
 #include "lib/base/result.hpp"
@@ -27,6 +30,18 @@ class MounterClient {
   using Callback = std::function<void(const MountResult&)>;
   // Sends an event to the supervisor. Returns Unavailable if it has exited. Thread-safe.
   using Send = std::function<Status(const internal::ChildEvent&)>;
+
+  struct Job {
+    std::string subject;
+    // Each is empty if the job does not name it.
+    std::string volume_group;
+    std::string volume;
+    std::chrono::steady_clock::time_point since;
+    bool is_slow = false;
+
+    // Says how long the job has run, and what to do.
+    [[nodiscard]] std::string warning() const;
+  };
 
   explicit MounterClient(Send send) : send_(std::move(send)) {}
   MounterClient(const MounterClient&) = delete;
@@ -48,7 +63,13 @@ class MounterClient {
   // Fails all pending and future jobs with `error`. Does not stop running mounters.
   void end(const Error& error);
 
+  // Returns the jobs that have run for 10 s or more, the oldest first [P-MOUNT-27].
+  [[nodiscard]] std::vector<Job> slow_jobs();
+
  private:
+  void complete(std::uint64_t number, const MountResult& result);
+  // Marks and logs the jobs that have become slow. Returns true if others may still become slow.
+  [[nodiscard]] bool mark_slow_jobs();
   void read_replies();
   void wake() const;
 
@@ -57,6 +78,7 @@ class MounterClient {
   std::mutex mutex_;
   // The channels of the running mounters, by job number.
   std::map<std::uint64_t, ipc::Channel> channels_;
+  std::map<std::uint64_t, Job> jobs_;
   bool stopping_ = false;
   // An eventfd that signals a change of `channels_` or `stopping_`.
   UniqueFd wakeup_;

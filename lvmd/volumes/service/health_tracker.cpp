@@ -169,6 +169,11 @@ void HealthTracker::configure(std::shared_ptr<const model::ClassCatalog> catalog
             .because(reason::kReloaded));
 }
 
+void HealthTracker::set_mount_warning(std::function<std::string(std::string_view)> warning) {
+  const std::lock_guard lock{mutex_};
+  mount_warning_ = std::move(warning);
+}
+
 std::string HealthTracker::stuck_step_of(const std::string& volume_group) const {
   const auto now = monotonic_now();
   if (const auto step = processes_.observer_step(volume_group); step && step->is_stuck(now))
@@ -290,6 +295,7 @@ std::string HealthTracker::warnings_of(const Service& service) const {
   if (!warning.empty())
     warning = fmt::format("volume group {} has {}", service.volume_group, warning);
   for (const GroupWarning& known : service.warnings) append(warning, known.text);
+  if (mount_warning_) append(warning, mount_warning_(service.volume_group));
   // gRPC metadata is small, so report only the first failure. The log has all of them.
   if (const auto failures = processes_.worker_warnings(service.volume_group); !failures.empty()) {
     append(warning, failures.front());

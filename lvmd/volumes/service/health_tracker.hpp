@@ -66,6 +66,10 @@ class HealthTracker final : public server::HealthSource {
   void configure(std::shared_ptr<const model::ClassCatalog> catalog,
                  const std::vector<std::string>& volume_groups);
 
+  // Sets or removes the function that describes the slow mount operations of a VG [P-MOUNT-27]. It
+  // must not call this object.
+  void set_mount_warning(std::function<std::string(std::string_view)> warning);
+
   // Recomputes the health of all VGs, and logs any change with its reason. Call it whenever the
   // cached state, a worker or the configuration changes.
   void refresh();
@@ -106,6 +110,7 @@ class HealthTracker final : public server::HealthSource {
 
   mutable std::mutex mutex_;
   std::shared_ptr<const model::ClassCatalog> catalog_;
+  std::function<std::string(std::string_view)> mount_warning_;
   // Entries are never erased, because streams refer to them. A removed VG has `configured` unset.
   std::map<std::string, Service, std::less<>> services_;
   server::Broadcast<HealthMessage> unknown_;

@@ -32,18 +32,36 @@ std::vector<pid_t> children() {
 
 }  // namespace
 
-TEST_CASE("at most 16 mounters run, collected ones make room [P-MOUNT-14]", "[supervisor]") {
+TEST_CASE("at most 16 new mounters run, collected ones make room [P-MOUNT-14]", "[supervisor]") {
   // Each ends at once, and counts until it is collected.
   Mounters mounters = mounters_of("/bin/true");
   internal::MountJob job;
   job.mutable_list();
   const auto is_full = [&] {
-    const auto started = mounters.start(job);
+    const auto started = mounters.start(job, {});
     return !started && started.error().reason == "TOO_MANY_MOUNTERS";
   };
-  for (std::size_t i = 0; i < kMaxMounters; ++i) CHECK_FALSE(is_full());
+  for (std::size_t i = 0; i < kMaxNewMounters; ++i) CHECK_FALSE(is_full());
   REQUIRE(is_full());
   while (is_full()) mounters.reap();
+  while (!children().empty()) mounters.reap();
+}
+
+TEST_CASE("slow mounters count only for their own volume [P-MOUNT-14]", "[supervisor]") {
+  Mounters mounters = mounters_of("/bin/true");
+  Mounters::Clock::time_point now;
+  const auto is_refused = [&](const std::string& volume) {
+    internal::MountJob job;
+    job.mutable_grow()->set_name(volume);
+    now += kMounterIsNewFor;
+    const auto started = mounters.start(job, now);
+    return !started && started.error().reason == "TOO_MANY_MOUNTERS";
+  };
+  for (std::size_t i = 0; i < kMaxSlowMountersPerVolume; ++i) CHECK_FALSE(is_refused("slow"));
+  CHECK(is_refused("slow"));
+  for (std::size_t i = kMaxSlowMountersPerVolume; i < kMaxMounters; ++i)
+    CHECK_FALSE(is_refused(std::to_string(i)));
+  CHECK(is_refused("another"));
   while (!children().empty()) mounters.reap();
 }
 
