@@ -103,7 +103,7 @@ def test_an_upgrade_and_a_downgrade_disturb_nothing(vm: Machine) -> None:
         "credentials": {"password": PASSWORD}}).ok
     # So the transfer runs during both changes, however fast the host is.
     shell(vm, "until pkill -STOP -x restic --cgroup "
-              "/system.slice/lvmd-transfer-backup-b.service; do sleep 0.1; done")
+              "/lvmd-transfer-backup-b.service; do sleep 0.1; done")
     for directory, version in (("newer", _NEWER), (".", _VERSION)):
         shell(vm, f"apt install --allow-downgrades ./{directory}/lvmd_*.deb")
         assert shell(vm, "/proc/$(systemctl show -P MainPID lvmd)/exe --version") == f"lvmd {version}"

@@ -96,6 +96,8 @@ std::vector<UnitProperty> mover_properties(const MoverUnit& unit) {
       {"MemoryMax", unit.limits.memory_mib * kMiB},
       {"MemorySwapMax", std::uint64_t{0}},
       {"CPUQuotaPerSecUSec", unit.limits.cpu_percent * kMicrosecondsPerPercent},
+      // In system.slice, the IO limits of the volume could hold up the queue of transfers [P-IO-5].
+      {"Slice", std::string{"-.slice"}},
       {"IOWeight", unit.limits.io_weight},
       // If restic exceeds the memory limit, only restic is killed, and the mover reports it.
       {"OOMPolicy", std::string{"continue"}},
