@@ -41,6 +41,13 @@ bool IoMax::has(const model::DeviceState& device, const IoLimits& limits) const 
   });
 }
 
+IoLimits IoMax::get(const model::DeviceState& device) const {
+  for (const auto& [path, lines] : files_)
+    if (const IoLimits limits = limits_in(lines, number_of(device)); !limits.is_unlimited())
+      return limits;
+  return {};
+}
+
 Status IoMax::set(const model::DeviceState& device, const IoLimits& limits) {
   const std::string number = number_of(device);
   std::string line = number;

@@ -22,6 +22,9 @@ class IoMax {
   // Returns true if there is a file, and all files have exactly these limits for the device.
   [[nodiscard]] bool has(const model::DeviceState& device, const IoLimits& limits) const;
 
+  // Returns the limits of the device in the first file that has any.
+  [[nodiscard]] IoLimits get(const model::DeviceState& device) const;
+
   // Writes the limits to each file that has others. Idempotent.
   [[nodiscard]] Status set(const model::DeviceState& device, const IoLimits& limits);
 

@@ -5,11 +5,13 @@
 
 #include <sys/types.h>
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
-#include <utility>
+#include <vector>
 
+#include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 #include "lib/base/unique_fd.hpp"
 
@@ -27,11 +29,23 @@ class LiftedLimits {
   [[nodiscard]] static Result<LiftedLimits> lift(std::span<const std::string> cgroups,
                                                  dev_t device);
 
- private:
-  explicit LiftedLimits(UniqueFd lock) : lock_(std::move(lock)) {}
+  [[nodiscard]] bool has_removed_limits() const { return !removed_.empty(); }
 
+  // Gives `device` the limits that lift() has removed, without waiting for the worker. Does nothing
+  // while another object exists for the volume. Destroy the object afterwards.
+  [[nodiscard]] Status restore(dev_t device);
+
+ private:
   UniqueFd lock_;
+  dev_t locked_ = 0;
+  // By the directory of the cgroup.
+  std::map<std::string, IoLimits> removed_;
 };
+
+// The worker records the cgroups in which it sets limits, for processes that do not read lvmd.yaml.
+// The list is empty until a volume has limits. The replacement is atomic.
+[[nodiscard]] Status record_cgroups(std::span<const std::string> cgroups);
+[[nodiscard]] std::vector<std::string> recorded_cgroups();
 
 // Returns a lock to hold while writing the limits of `devices`, or nullopt if those of any of them
 // are lifted. Does not wait. LiftedLimits::lift() waits for the lock.

@@ -109,8 +109,13 @@ Result<std::optional<volumes::ResolvedVolume>> NodeService::find_volume(NodeCall
     RETURN_IF_ERROR(mounts::check_passphrase(
         volume.device, "the key \"passphrase\" of the node-stage secret", call.job.passphrase()));
   // The expansion of a raw block volume has no job, unless there is a mapping to expand.
-  if (call.job.job_case() == internal::MountJob::JOB_NOT_SET && volume.device.encrypted())
+  if (call.job.job_case() == internal::MountJob::JOB_NOT_SET && volume.device.encrypted() &&
+      volumes::check_active(volume.device)) {
     call.job.mutable_grow();
+    // The tags of a copy describe how its source was used.
+    volume.device.set_mode(internal::VolumeDevice::BLOCK);
+    volume.device.clear_recorded_fs_type();
+  }
   if (internal::VolumeDevice* const device = device_in(call.job)) {
     RETURN_IF_ERROR(volumes::check_active(volume.device));
     *device = volume.device;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <filesystem>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -93,9 +94,14 @@ void add_problem_of_device(VolumeHealth& health, const internal::VolumeDevice& d
   if (device.major() == 0)
     return add(health, ::csi::v1::INACCESSIBLE, "VolumeInactive",
                "the volume is inactive, so it has no device");
-  const std::string suspended =
-      fmt::format("{}/{}:{}/dm/suspended", block_devices, device.major(), device.minor());
-  if (first_line(suspended) == "1")
+  const std::filesystem::path lv =
+      fmt::format("{}/{}:{}", block_devices, device.major(), device.minor());
+  bool is_suspended = first_line(lv / "dm/suspended") == "1";
+  std::error_code error;
+  if (const std::filesystem::directory_iterator mapping{lv / "holders", error};
+      device.encrypted() && mapping != std::filesystem::directory_iterator{})
+    is_suspended = is_suspended || first_line(mapping->path() / "dm/suspended") == "1";
+  if (is_suspended)
     add(health, ::csi::v1::INACCESSIBLE, "DeviceSuspended",
         "the device of the volume is suspended");
 }

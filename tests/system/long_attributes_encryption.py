@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from .attributes_node import KEY, OTHER_KEY, AttributesHost
+from .attributes_node import CLASSES, KEY, OTHER_KEY, AttributesHost
 from .attributes_node import host, shared  # noqa: F401 (fixtures)
 from .lvmctl_host import FAILED, MIB, MOUNTS, USAGE, repository
 
@@ -110,7 +110,7 @@ def test_a_damaged_or_hostile_header_is_neither_formatted_nor_mounted(host: Attr
 
 @pytest.mark.parametrize("change", [
     'digests["0"]["digest"] = ""', 'digests["0"]["digest"] = "AA=="',
-    'segments["0"]["sector_size"] = 512'])
+    'segments["0"]["sector_size"] = 8192'])
 def test_a_forged_header_is_refused(host: AttributesHost, change: str) -> None:
     """[P-CRYPT-3, P-CRYPT-4]"""
     host.encrypted("a")
@@ -119,6 +119,27 @@ def test_a_forged_header_is_refused(host: AttributesHost, change: str) -> None:
     host.shell("python3 /root/forge.py && sync")
     host.refuses("mount a --key-file /root/other", FAILED, "lvmd did not write the LUKS2 header")
     assert host.run(_MAPPINGS)[1] == "0"
+
+
+def test_a_volume_opens_on_a_disk_with_other_sectors(host: AttributesHost) -> None:
+    """A backup can be restored on any node. [P-CRYPT-8]"""
+    disk = host.shell("truncate -s 128M /root/disk && losetup -f --show --sector-size 4096 /root/disk")
+    host.shell(f"vgcreate -q large {disk}")
+    config = CLASSES.replace("classes:\n", "classes:\n  - {name: large, volume-group: large, spare-gb: 0}\n", 1)
+    with host.configured(config.replace("[-n]", "[-b, '4096']")):
+        host.await_health()
+        for name, source, target, sector in (("a", "thick", "large", "512"), ("b", "large", "thick", "4096")):
+            host.ctl(f"create {name} 16Mi --encrypted --class {source} --mkfs-option-class trial")
+            host.ctl(f"create {name}2 16Mi --encrypted --class {target}")
+            host.ctl(f"mount {name} --format ext4 --key-file /root/key")
+            assert host.shell(f"blockdev --getss /dev/mapper/*-{name}-lvmdcrypt") == sector
+            host.shell(f"echo {_TEXT} >{MOUNTS}/{name}/file")
+            host.ctl(f"unmount {name}")
+            host.shell(f"cp /dev/mapper/*-{name} /dev/mapper/*-{name}2")
+            host.ctl(f"mount {name}2 --key-file /root/key")
+            assert host.shell(f"cat {MOUNTS}/{name}2/file") == _TEXT
+            host.ctl(f"unmount {name}2")
+    host.shell(f"vgremove -qf large && losetup -d {disk} && rm /root/disk")
 
 
 def test_an_error_says_how_to_reach_the_file_system(host: AttributesHost) -> None:

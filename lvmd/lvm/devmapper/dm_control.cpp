@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <string_view>
@@ -179,6 +180,31 @@ Result<std::optional<std::uint64_t>> DmControl::number_of(std::string_view name)
     return std::optional<std::uint64_t>{request.dev};
   if (errno == ENXIO) return std::nullopt;
   return control_error(errno);
+}
+
+Status DmControl::resize(std::uint64_t number, model::Bytes size, bool read_only) const {
+  // The kernel returns a table in the layout in which it accepts one.
+  struct Table {
+    dm_ioctl request;
+    dm_target_spec target;
+    std::array<char, 1024> parameters;
+  } table{};
+  const auto call = [&](unsigned long command, std::uint32_t flags) -> Status {
+    table.request = header(sizeof table, number);
+    table.request.flags = flags | DM_SECURE_DATA_FLAG;
+    table.request.target_count = 1;
+    if (::ioctl(fd_.get(), command, &table) != 0) return fail_errno(errno, "resize a device");
+    if (table.request.target_count != 1 || has(table.request, DM_BUFFER_FULL_FLAG))
+      return fail(Code::kInternal, "cannot resize device {}: lvmd did not create its table",
+                  &table.request.name[0]);
+    return {};
+  };
+  Status loaded = call(DM_TABLE_STATUS, DM_STATUS_TABLE_FLAG);
+  table.target.length = size.value / 512;
+  if (loaded) loaded = call(DM_TABLE_LOAD, read_only ? DM_READONLY_FLAG : 0);
+  ::explicit_bzero(&table, sizeof table);
+  RETURN_IF_ERROR(loaded);
+  return call(DM_DEV_SUSPEND, DM_SKIP_LOCKFS_FLAG);
 }
 
 Result<bool> DmControl::remove(std::string_view uuid) const {

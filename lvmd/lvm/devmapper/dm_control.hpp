@@ -66,6 +66,10 @@ class DmControl {
   // Freezes the file system on the device, waits for its I/O, and queues further I/O.
   [[nodiscard]] Status suspend(std::uint64_t number) const;
 
+  // Changes the length of the device's only target. Does not freeze the file system, resumes a
+  // suspended device, and leaves no copy of the table in memory. Can block on underlying devices.
+  [[nodiscard]] Status resize(std::uint64_t number, model::Bytes size, bool read_only) const;
+
   // Removes the device. Returns false if it is open, and true if it is removed or does not exist.
   // The remove event has no LVM cookie, so udev's rules start no process for it.
   [[nodiscard]] Result<bool> remove(std::string_view uuid) const;

@@ -1,5 +1,5 @@
 // Controls the mapping of an encrypted volume: the dm-crypt device above its LV [P-CRYPT-2].
-// Nothing here reads the table of a mapping, which contains the key.
+// Only resize() reads the table of a mapping, which contains the key.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +21,11 @@ class Mapping {
   // The state at the time of find().
   [[nodiscard]] const model::DeviceState& state() const { return info_.state; }
 
-  // See DmControl. Can block on the device.
+  // See DmControl. Both can block on the device.
   [[nodiscard]] Status resume() const { return control_.resume(number_); }
+  [[nodiscard]] Status resize(model::Bytes size, bool read_only) const {
+    return control_.resize(number_, size, read_only);
+  }
 
   // Removes the mapping, and so the key from the kernel. Returns false if it stays open for 2 s.
   // The kernel does not count a mount of the device node, so the caller must check for those.

@@ -14,6 +14,7 @@
 #include "lvmd/mounts/mounter/luks.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
+#include "lvmd/mounts/mounter/unthrottled.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
@@ -109,13 +110,17 @@ Status expand_mapping(const internal::VolumeDevice& device) {
   ASSIGN_OR_RETURN(const auto outer, device_bytes(lv));
   ASSIGN_OR_RETURN(const auto inner, device_bytes(*plain));
   if (inner + feature::kLuksHeaderBytes >= outer) return {};
-  // The resize would resume a mapping that the worker has suspended for a snapshot.
-  if (first_line(fmt::format("/sys/dev/block/{}:{}/dm/suspended", plain->number.major,
-                             plain->number.minor)) == "1")
+  failpoint("mounter.resize");
+  ASSIGN_OR_RETURN(const auto mapping,
+                   devmapper::Mapping::find(device.volume_group(), device.name()));
+  if (!mapping) return {};
+  // The resize would resume a mapping that a flusher or an administrator has suspended.
+  if (mapping->state().suspended)
     return fail(Code::kAborted, "volume {} is suspended: try again", lv.name)
         .because(reason::kMountUnderWay);
-  failpoint("mounter.resize");
-  return LuksHeader{lv}.resize(model::mapping_name(device.volume_group(), device.name()));
+  // libcryptsetup would freeze the file system, and would turn the temporary write protection of a
+  // read-only publication into a read-only table.
+  return mapping->resize(model::Bytes{outer - feature::kLuksHeaderBytes}, lv.read_only);
 }
 
 Status close_mapping(std::string_view volume_group, std::string_view name) {
@@ -134,7 +139,9 @@ Status close_mapping(std::string_view volume_group, std::string_view name) {
     const auto uses_it = [number](const filesystem::MountPoint& mount) {
       return mount.device == number || is_device_node(mount, number);
     };
-    if (std::ranges::none_of(*table, uses_it)) RETURN_IF_ERROR(remove_mapping(*mapping, name));
+    if (std::ranges::any_of(*table, uses_it)) continue;
+    const Unthrottled unthrottled{volume};
+    RETURN_IF_ERROR(remove_mapping(*mapping, name));
   }
   return {};
 }

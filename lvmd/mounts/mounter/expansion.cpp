@@ -94,14 +94,16 @@ Result<v1::GrowFileSystemResponse> expand_mount(const OpenVolume& volume, const 
 Result<v1::GrowFileSystemResponse> expand_file_system(const internal::VolumeDevice& device,
                                                       std::span<const std::string> roots) {
   RETURN_IF_ERROR(expand_mapping(device));
+  // The mapping of a raw block volume is all that there is to expand, and it need not exist.
+  const bool has_only_mapping = device.encrypted() && device.recorded_fs_type().empty();
+  if (has_only_mapping && device.mode() == internal::VolumeDevice::BLOCK)
+    return v1::GrowFileSystemResponse{};
   ASSIGN_OR_RETURN(const auto volume, open_volume(device));
   RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.begun");
   ASSIGN_OR_RETURN(const auto below, mounts_below_roots(roots));
   const auto mounts = mounts_of(below, volume.number);
-  // The mapping of a raw block volume is all that there is to expand.
-  if (mounts.empty() && device.encrypted() && device.recorded_fs_type().empty())
-    return v1::GrowFileSystemResponse{};
+  if (mounts.empty() && has_only_mapping) return v1::GrowFileSystemResponse{};
   if (mounts.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} is not mounted below a mount root or by kubelet: mount it first",

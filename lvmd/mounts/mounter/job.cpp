@@ -7,6 +7,7 @@
 #include "lib/base/log.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/kubelet.hpp"
+#include "lvmd/ipc/mount_job.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/encryption.hpp"
@@ -15,6 +16,7 @@
 #include "lvmd/mounts/mounter/mounting.hpp"
 #include "lvmd/mounts/mounter/staging.hpp"
 #include "lvmd/mounts/mounter/unmounting.hpp"
+#include "lvmd/mounts/mounter/unthrottled.hpp"
 #include "lvmd/mounts/mounter/usage.hpp"
 
 namespace lvmd::mounts::mounter {
@@ -78,6 +80,11 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
       job.unmount().has_kubelet_target())
     for (const std::string& directory : filesystem::target_directories(kubelet))
       RETURN_IF_ERROR(check_links(kubelet.path, directory));
+  // kubelet asks for the usage all the time, and that waits for no IO.
+  const internal::VolumeDevice& device = ipc::device_of(job);
+  const Unthrottled unthrottled{
+      job.has_usage() ? std::nullopt
+                      : std::optional{model::VolumeName{device.volume_group(), device.name()}}};
   switch (job.job_case()) {
     case internal::MountJob::kMount:
       return put(unlocked(job.mount().device(), job.passphrase(), job.mount().format(),
@@ -92,10 +99,15 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
     case internal::MountJob::kUsage:
       return put(usage_of(job.usage(), all_roots, kubelet), *reply.mutable_usage());
     case internal::MountJob::kStage:
+      // This only checks the device, so a failure must not close a mapping.
+      if (job.passphrase().empty() &&
+          job.stage().target().kind() == internal::KubeletTarget::BLOCK_STAGING)
+        return put(stage_volume(job.stage(), kubelet), *reply.mutable_mounts());
       return put(unlocked(job.stage().device(), job.passphrase(), /*may_format=*/true,
                           [&] { return stage_volume(job.stage(), kubelet); }),
                  *reply.mutable_mounts());
     case internal::MountJob::kPublish:
+      RETURN_IF_ERROR(expand_mapping(device));
       return put(publish_volume(job.publish(), kubelet), *reply.mutable_mounts());
     case internal::MountJob::kChangePassphrase:
       reply.mutable_mounts();

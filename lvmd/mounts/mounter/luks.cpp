@@ -1,5 +1,7 @@
 #include "lvmd/mounts/mounter/luks.hpp"
 
+#include <sys/ioctl.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,8 +18,7 @@ namespace {
 
 constexpr std::uint64_t kHeaderSectors = feature::kLuksHeaderBytes / 512;
 constexpr std::size_t kKeyBytes = 64;
-// Every disk supports this size, so a backup can be restored on any node.
-constexpr int kSectorBytes = 4096;
+constexpr int kMaxSectorBytes = 4096;
 constexpr std::string_view kCipher = "aes-xts-plain64";
 constexpr std::uint64_t kMetadataBytes = 16U << 10U;
 // Enough for eight passphrases.
@@ -115,13 +116,14 @@ Status LuksHeader::load() {
   message_.clear();
   if (cipher != nullptr && mode != nullptr && fmt::format("{}-{}", cipher, mode) == kCipher &&
       crypt_get_data_offset(device) == kHeaderSectors &&
-      crypt_get_sector_size(device) == kSectorBytes && !has_integrity && !accepts_any_key)
+      crypt_get_sector_size(device) <= kMaxSectorBytes && !has_integrity && !accepts_any_key)
     return {};
-  return fail(Code::kFailedPrecondition,
-              "lvmd did not write the LUKS2 header of volume {}, and accepts only {} with a valid "
-              "digest, sectors of 4 KiB and the data at 16 MiB: inspect it with `cryptsetup "
-              "luksDump {}`",
-              volume_.name, kCipher, volume_.path)
+  return fail(
+             Code::kFailedPrecondition,
+             "lvmd did not write the LUKS2 header of volume {}, and accepts only {} with a valid "
+             "digest, sectors of at most 4 KiB and the data at 16 MiB: inspect it with `cryptsetup "
+             "luksDump {}`",
+             volume_.name, kCipher, volume_.path)
       .because(reason::kOtherContent);
 }
 
@@ -161,7 +163,11 @@ Status LuksHeader::format_and_activate(const std::string& name, std::string_view
   RETURN_IF_ERROR(check(crypt_set_data_offset(device, kHeaderSectors), "format"));
   crypt_params_luks2 parameters{};
   parameters.pbkdf = &kPbkdf;
-  parameters.sector_size = kSectorBytes;
+  // With larger sectors, the mapping would refuse direct IO that a plain volume accepts.
+  int sector_bytes = 0;
+  if (::ioctl(volume_.fd.get(), BLKSSZGET, &sector_bytes) != 0)
+    return fail_errno(errno, "get the sector size of " + volume_.path);
+  parameters.sector_size = static_cast<std::uint32_t>(std::min(sector_bytes, kMaxSectorBytes));
   RETURN_IF_ERROR(check(crypt_format(device, CRYPT_LUKS2, "aes", "xts-plain64", nullptr, nullptr,
                                      kKeyBytes, &parameters),
                         "format"));
@@ -172,14 +178,6 @@ Status LuksHeader::format_and_activate(const std::string& name, std::string_view
   return check(
       crypt_activate_by_volume_key(device, name.c_str(), nullptr, 0, activation_flags(volume_)),
       "open");
-}
-
-Status LuksHeader::resize(const std::string& name) {
-  crypt_device* device = nullptr;
-  const int result = crypt_init_by_name(&device, name.c_str());
-  device_.reset(device);
-  RETURN_IF_ERROR(check(result, "expand"));
-  return check(crypt_resize(device, name.c_str(), 0), "expand");
 }
 
 Status LuksHeader::change_passphrase(std::string_view old_passphrase,

@@ -32,9 +32,6 @@ class LuksHeader {
   // Instead of load(): replaces any header with a new one, and creates the mapping `name`.
   [[nodiscard]] Status format_and_activate(const std::string& name, std::string_view passphrase);
 
-  // Instead of load(): expands the existing mapping `name` to the size of the LV. Needs no key.
-  [[nodiscard]] Status resize(const std::string& name);
-
   // Returns the keyslot that the passphrase opens, and creates the mapping `name` unless that is
   // empty. Returns FailedPrecondition (WRONG_PASSPHRASE) if it opens none.
   [[nodiscard]] Result<int> activate(const std::string& name, std::string_view passphrase);

@@ -1,4 +1,4 @@
-mounter_deps = [content_dep, devmapper_dep, ipc_dep, libcryptsetup_dep, mount_table_dep]
+mounter_deps = [cgroup_dep, content_dep, devmapper_dep, ipc_dep, libcryptsetup_dep, mount_table_dep]
 mounter = static_library(
   'mounter',
   'bind.cpp',
@@ -13,6 +13,7 @@ mounter = static_library(
   'published_device.cpp',
   'staging.cpp',
   'unmounting.cpp',
+  'unthrottled.cpp',
   'usage.cpp',
   'volume.cpp',
   dependencies: mounter_deps,

@@ -21,6 +21,7 @@
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
+#include "lvmd/mounts/mounter/unthrottled.hpp"
 #include "lvmd/mounts/mounter/volume.hpp"
 
 namespace lvmd::mounts::mounter {
@@ -126,6 +127,12 @@ bool is_of(const filesystem::MountPoint& point, const internal::VolumeDevice& de
              model::VolumeName{.volume_group = device.volume_group(), .volume = device.name()};
 }
 
+std::optional<model::VolumeName> volume_at(const filesystem::MountPoint& point) {
+  const auto device =
+      point.fs_type == "devtmpfs" ? filesystem::block_device_at(point.target) : point.device;
+  return device ? volume_of(*device) : std::nullopt;
+}
+
 Status check_permitted(const internal::UnmountVolume& job, const internal::MountedVolume& mount) {
   const std::string volume = fmt::format("{}/{}", mount.volume_group(), mount.name());
   if (!job.restricted() || std::ranges::count(job.permitted(), volume) != 0) return {};
@@ -202,6 +209,7 @@ Result<internal::Mounts> unmount(const internal::UnmountVolume& job,
                      filesystem::check_mount_target("target", below.target, roots));
     internal::MountedVolume described = describe_mount(below.point, below.target);
     RETURN_IF_ERROR(check_permitted(job, described));
+    const Unthrottled unthrottled{volume_at(below.point)};
     ASSIGN_OR_RETURN(const auto unmounted, unmount_one(below, mount_target, {}));
     if (unmounted) *removed.add_mounts() = std::move(described);
   }
@@ -221,6 +229,7 @@ Result<internal::Mounts> unmount(const filesystem::KubeletTarget& target,
   for (const ListedMount& below : found | std::views::reverse)
     if (below.target == path) layers.push_back(below);
   internal::Mounts removed;
+  const Unthrottled unthrottled{layers.empty() ? std::nullopt : volume_at(layers.front().point)};
   LockedDevice device;
   if (is_device && !layers.empty()) {
     ASSIGN_OR_RETURN(device, lock_published_device(mount_target));

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "lib/base/failpoint.hpp"
+#include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/ipc/kubelet.hpp"
@@ -103,13 +104,17 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
       return std::unexpected(parent.error());
     if (of_kubelet.kind == filesystem::TargetKind::kPodDevice) published = std::move(mount_target);
   }
-  ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
+  auto opened = open_volume(job.device());
+  const bool is_closed = !opened && opened.error().reason == reason::kNotMounted;
+  ASSIGN_OR_RETURN(const auto volume,
+                   is_closed ? open_logical_volume(job.device()) : std::move(opened));
   // If the file system hangs, only one mounter hangs with it. The others fail with ABORTED.
   RETURN_IF_ERROR(lock(volume.fd.get(), "volume " + volume.name));
   failpoint("mounter.usage");
   v1::GetUsageResponse usage;
   ASSIGN_OR_RETURN(const auto device, device_bytes(volume));
-  usage.set_volume_bytes(static_cast<std::int64_t>(device));
+  usage.set_volume_bytes(
+      static_cast<std::int64_t>(device - (is_closed ? feature::kLuksHeaderBytes : 0)));
   usage.set_read_only(volume.read_only);
   if (published) {
     ASSIGN_OR_RETURN(const auto is_there, is_published_at(volume, *published));

@@ -44,12 +44,9 @@ void record_content(const volumes::Backend& backend, const internal::VolumeDevic
       });
 }
 
-void submit_block(const volumes::Backend& backend, MounterClient& mounters,
-                  const internal::MountJob& job, const internal::VolumeDevice& device,
-                  MounterClient::Callback done) {
-  if (device.mode() == internal::VolumeDevice::BLOCK) return mounters.submit(job, std::move(done));
-  // The tag forbids a new LUKS header, so it follows the first one, when a pod gets the device.
-  if (device.encrypted() && job.has_stage()) return mounters.submit(job, std::move(done));
+void record_and_submit_block(const volumes::Backend& backend, MounterClient& mounters,
+                             const internal::MountJob& job, const internal::VolumeDevice& device,
+                             MounterClient::Callback done) {
   const bool is_required =
       device.mode() == internal::VolumeDevice::FILESYSTEM || device.encrypted();
   record_content(
@@ -58,6 +55,26 @@ void submit_block(const volumes::Backend& backend, MounterClient& mounters,
         if (!outcome && is_required) return done(std::unexpected(outcome.error()));
         mounters.submit(job, done);
       });
+}
+
+void submit_block(const volumes::Backend& backend, MounterClient& mounters,
+                  const internal::MountJob& job, const internal::VolumeDevice& device,
+                  MounterClient::Callback done) {
+  if (device.mode() == internal::VolumeDevice::BLOCK) return mounters.submit(job, std::move(done));
+  if (!device.encrypted())
+    return record_and_submit_block(backend, mounters, job, device, std::move(done));
+  // The tag forbids a new LUKS header, so it follows the first one, when a pod gets the device.
+  if (job.has_stage()) return mounters.submit(job, std::move(done));
+  // Without a passphrase, this job fails unless the volume is open.
+  internal::MountJob check;
+  *check.mutable_stage()->mutable_device() = device;
+  check.mutable_stage()->mutable_target()->set_kind(internal::KubeletTarget::BLOCK_STAGING);
+  check.mutable_stage()->mutable_target()->set_volume(job.publish().target().volume());
+  mounters.submit(std::move(check), [&backend, &mounters, job, device,
+                                     done = std::move(done)](const MountResult& open) {
+    if (!open) return done(open);
+    record_and_submit_block(backend, mounters, job, device, done);
+  });
 }
 
 // kubelet does not unstage a volume that it could not stage, so the key would stay in the kernel.

@@ -13,8 +13,11 @@
 namespace lvmd::volumes::worker {
 namespace {
 
-dev_t device_number(const model::DeviceState& device) {
-  return makedev(device.major, device.minor);
+dev_t dev_t_of(const model::DeviceState& device) { return makedev(device.major, device.minor); }
+
+bool is_lifted(const model::DeviceState& device) {
+  const auto lock = cgroup::lock_unless_lifted(std::array{dev_t_of(device)});
+  return lock && !*lock;
 }
 
 }  // namespace
@@ -35,12 +38,17 @@ void Throttle::update(const model::VolumeGroup& group) {
 Status Throttle::enforce() {
   leave_former_cgroups();
   if (volumes_.empty()) return {};
-  cgroup::IoMax files{catalog_.io_cgroups};
+  // A mounter restores the limits that it has found, so a volume stays known while they are lifted.
+  std::vector<std::string> unlimited;
+  for (const auto& [id, volume] : volumes_)
+    if (volume.limits.is_unlimited() && !is_lifted(volume.device)) unlimited.push_back(id);
   Status enforced;
+  if (cgroup::recorded_cgroups() != cgroups_) enforced = cgroup::record_cgroups(cgroups_);
+  cgroup::IoMax files{cgroups_};
   for (auto& [id, volume] : volumes_)
     if (auto written = enforce(files, id, volume); !written) enforced = std::move(written);
   if (enforced)
-    std::erase_if(volumes_, [](const auto& entry) { return entry.second.limits.is_unlimited(); });
+    for (const std::string& id : unlimited) volumes_.erase(id);
   return enforced;
 }
 
@@ -54,7 +62,7 @@ Status Throttle::enforce(cgroup::IoMax& files, const std::string& id, Limited& v
   ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group_id_, id));
   volume.device = device.value_or(model::DeviceState{});
   if (!device || !device->live_table) return {};
-  const std::array numbers{device_number(*device), device_number(mapping.value_or(*device))};
+  const std::array numbers{dev_t_of(*device), dev_t_of(mapping.value_or(*device))};
   ASSIGN_OR_RETURN(const auto lock, cgroup::lock_unless_lifted(numbers));
   if (mapping) RETURN_IF_ERROR(files.set(*mapping, lock ? volume.limits : IoLimits{}));
   return files.set(*device, lock ? of_lv : IoLimits{});
@@ -79,7 +87,7 @@ Result<cgroup::LiftedLimits> Throttle::lift(const model::LogicalVolume& lv) cons
   // A limit on a volume that has none in its tags is not lvmd's, and nothing would restore it.
   return cgroup::LiftedLimits::lift(
       volumes_.contains(lv.id) ? catalog_.io_cgroups : std::vector<std::string>{},
-      device_number(*lv.device));
+      dev_t_of(*lv.device));
 }
 
 Result<std::optional<model::DeviceState>> Throttle::mapping_of(const Limited& volume) const {
