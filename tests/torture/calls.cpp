@@ -30,6 +30,12 @@ constexpr std::array kCodes{
     "ABORTED",   "OUT_OF_RANGE",   "UNIMPLEMENTED",     "INTERNAL",           "UNAVAILABLE",
     "DATA_LOSS", "UNAUTHENTICATED"};
 
+void set_deadline(grpc::ClientContext& context, int milliseconds) {
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds{milliseconds});
+}
+
+}  // namespace
+
 Outcome outcome_of(const grpc::Status& status) {
   Outcome outcome;
   const auto code = static_cast<std::size_t>(status.error_code());
@@ -43,10 +49,6 @@ Outcome outcome_of(const grpc::Status& status) {
   return outcome;
 }
 
-void set_deadline(grpc::ClientContext& context, int milliseconds) {
-  context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds{milliseconds});
-}
-
 std::shared_ptr<grpc::Channel> connect(const std::string& socket) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -55,8 +57,6 @@ std::shared_ptr<grpc::Channel> connect(const std::string& socket) {
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kLongestPauseMs);
   return grpc::CreateCustomChannel("unix:" + socket, grpc::InsecureChannelCredentials(), arguments);
 }
-
-}  // namespace
 
 bool Outcome::is_final() const {
   // The class is not in lvmd.yaml at this moment: nothing is said about the volume.

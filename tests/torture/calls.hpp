@@ -1,6 +1,9 @@
 // lvmd's calls as the plan has them.
 #pragma once
 
+#include <grpcpp/channel.h>
+#include <grpcpp/support/status.h>
+
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -21,6 +24,12 @@ struct Outcome {
   // Whether a repeated request would be told the same: all else is asked again.
   [[nodiscard]] bool is_final() const;
 };
+
+// The code, reason and message of a status.
+Outcome outcome_of(const grpc::Status& status);
+
+// A channel with its own connection, which reconnects soon after a restart of lvmd.
+std::shared_ptr<grpc::Channel> connect(const std::string& socket);
 
 // A connection of its own, whatever other connections this process has. One call at a time.
 class Connection {

@@ -2,6 +2,7 @@
 //   run   does a plan, and writes down what it asked and was answered
 //   look  what lvmd tells of classes, once
 //   read  what blocks of devices have in them: JSON lines {path, offset, bytes} on stdin
+//   relay makes the calls that arrive on stdin (relay.hpp)
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -17,6 +18,7 @@
 #include "tests/torture/journal.hpp"
 #include "tests/torture/lanes.hpp"
 #include "tests/torture/plan.hpp"
+#include "tests/torture/relay.hpp"
 
 namespace lvmd::torture {
 namespace {
@@ -74,7 +76,9 @@ int main(int argc, char** argv) try {
   auto* const look_at = app.add_subcommand("look");
   look_at->add_option("class", classes)->required();
   auto* const read = app.add_subcommand("read");
+  auto* const relay_calls = app.add_subcommand("relay");
   CLI11_PARSE(app, argc, argv);
+  if (relay_calls->parsed()) return relay(std::cin, std::cout) ? 0 : 1;
   options.patience = std::chrono::seconds{patience};
   if (run->parsed()) {
     Journal written{journal};

@@ -12,14 +12,15 @@ from tools.torture.run import Options, chosen, run
 
 _SEED = "1"
 # The rounds end the run, so that a slow host does the same work.
-_ROUNDS, _MINUTES = 3, 45
-# One round of each. ./dev torture runs the other kinds and the power cuts, which take longer.
+_ROUNDS, _MINUTES = 6, 60
+# One round of each, after one without faults. ./dev torture runs the other kinds.
 _FAULTS = "kill-storm,restart,vg-full"
 
 
 class Torture(unittest.TestCase):
     def test_nothing_is_lost_leaked_or_wrong(self) -> None:
-        """[P-ORDER-2, P-RUN-3, P-RUN-6, P-RUN-20, P-INTENT-1, P-IDEM-1, P-RELOAD-1, P-ERASE-1]"""
+        """[P-ORDER-2, P-RUN-3, P-RUN-6, P-RUN-20, P-INTENT-1, P-IDEM-1, P-RELOAD-1, P-ERASE-1]
+        [P-SNAP-11, P-CRYPT-2, P-CRYPT-5, P-GROW-1]"""
         options = Options(_SEED, _MINUTES, chosen(_FAULTS), paths.BUILD / "torture" / "result.json",
                           rounds=_ROUNDS)
         with Machine(ensure_snapshot(paths.CACHE / "vm"), build_tree=paths.INSTALL_TREE) as machine:
@@ -29,6 +30,7 @@ class Torture(unittest.TestCase):
         self.assertEqual(found, "", tally.table())
         self.assertEqual(tally.rounds, _ROUNDS, tally.table())
         self.assertGreater(tally.operations, 20, tally.table())
+        self.assertGreater(tally.tenant_checks, 20, tally.table())
 
 
 if __name__ == "__main__":

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import os
 import threading
 from collections.abc import Sequence
 from dataclasses import replace
@@ -13,6 +12,7 @@ from tools.testbed.errors import DevError
 from tools.testbed.paths import LOGS
 from tools.testbed.progress import Progress
 from tools.testbed.vm import hosts
+from tools.testbed.vm_session import select_host
 
 from .parts import Runner, run_suites
 from .results import Result, total
@@ -46,9 +46,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
     if arguments.host:
-        if hosts.native().suite not in ("bookworm", hosts.HOSTS[arguments.host].suite):
-            raise DevError(f"programs that are built here do not run on {arguments.host}: use Debian 12")
-        os.environ[hosts.VARIABLE] = arguments.host
+        select_host(arguments.host)
         arguments.suite = arguments.suite or ["system"]
     everything = arguments.all or (arguments.list and not arguments.suite)
     suites = list(ALL) if everything else named(arguments.suite)

@@ -46,6 +46,13 @@ def installed_vm(progress: Progress, share: Path | None = None,
         raise DevError(f"the test VM: {error}") from error
 
 
+def select_host(name: str) -> None:
+    """Selects the distribution of the VMs of this process and its children."""
+    if hosts.native().suite not in ("bookworm", hosts.HOSTS[name].suite):
+        raise DevError(f"programs that are built here do not run on {name}: use Debian 12")
+    os.environ[hosts.VARIABLE] = name
+
+
 def snapshot(progress: Progress, node: bool = False, host: str = "") -> vm.Snapshot:
     """The saved VM, or with `node` the saved node of a cluster. Makes it if there is no current
     one. `host`: a name of `hosts.HOSTS`; by default the selected one."""

@@ -23,7 +23,7 @@ _PARTS = {
     "dm": "dmsetup info -c --noheadings --separator '|' -o name,uuid,major,minor,suspended,open",
     "tables": "dmsetup table",
     "intents": "find /var/lib/lvmd/intents -type f",
-    "mounts": "findmnt -rn -o TARGET,SOURCE | grep -E '/dev/mapper/vg_|/run/lvmd/mounts'",
+    "mounts": "findmnt -rn -o TARGET,SOURCE | grep -E '/dev/mapper/vg_|/run/lvmd/mounts|/var/lib/kubelet/'",
     "processes": "ps -eo pid=,ppid=,stat=,args= | grep -E ' (/usr/lib/lvmd/lvmd-|/usr/sbin/lvmd )'",
     "client": "/usr/lib/lvmd/tests/torture-client look " + " ".join(CLASSES),
 }

@@ -26,6 +26,11 @@ class Fault(ABC):
     pools: str = ""
     """With "empty" the round begins with new pools, and with "inactive" with used pools that are
     inactive. The first fault then does not wait for the client's progress."""
+    early: bool = False
+    """True if a run begins with this kind, because it affects the tenants most."""
+    fills_pool: bool = False
+    """True if writes to a full pool must fail soon. The kernel has one timeout for all pools, so
+    the tenants then get a pool that does not grow."""
     off: str = ""
     """The reason why the kind runs only on request; "" if it runs by default."""
 
@@ -44,5 +49,14 @@ class Fault(ABC):
 
     @property
     def ends_client(self) -> bool:
-        """True if `inject` ends the client, which must then be started again."""
+        """True if `inject` ends the client and the tenants, which must then be started again."""
         return False
+
+
+class NoFault(Fault):
+    name = "none"
+    how = "no fault"
+    times = 0
+
+    def inject(self) -> None:
+        raise AssertionError("a round without faults injects none")

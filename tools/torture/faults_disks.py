@@ -1,5 +1,5 @@
-"""Disks that hang, fail and disappear, and full pools and groups. All of them affect one of the two
-groups."""
+"""Disks that hang, fail and disappear, and full pools and groups. All of them affect only one of
+the groups."""
 
 from __future__ import annotations
 
@@ -95,6 +95,7 @@ class GroupFull(Fault):
 
 class PoolFull(Fault):
     name = "pool-full"
+    fills_pool = True
     how = "the thin pool's data filled to the last block by hand, for 2 to 5 s"
     times = 5
     hold = (2.0, 5.0)

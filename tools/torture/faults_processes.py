@@ -74,6 +74,18 @@ class KillAll(_ToProcess):
                              for pid in self.stage.pids(prefix)])
 
 
+class KillMounter(Fault):
+    name = "kill-mounter"
+    how = "SIGKILL of the mounters, up to 1 s after one is seen"
+    early = True
+
+    def inject(self) -> None:
+        self.stage.try_shell(
+            "while test $SECONDS -lt 20; do pgrep -x lvmd-mounter && "
+            f"sleep {self.random.random():.2f} && pkill -KILL -x lvmd-mounter && break; "
+            "sleep 0.2; done")
+
+
 class KillWithEmptyPools(Fault):
     name = "kill-empty-pools"
     how = "the round begins with new pools; SIGKILL of lvmd, first while it activates a pool"
@@ -104,6 +116,7 @@ class KillWithInactivePools(KillWithEmptyPools):
 class KillStorm(_ToProcess):
     name = "kill-storm"
     how = "SIGKILL of a process picked at random, eight times, a second apart at most"
+    early = True
     times = 5
 
     def inject(self) -> None:
@@ -152,8 +165,9 @@ class Reload(Fault):
 class PowerCut(Fault):
     name = "power-cut"
     how = "the VM is reset in whatever it does, and boots again"
-    times = 5
-    wanted = 10
+    times = 2
+    wanted = 4
+    early = True
 
     def inject(self) -> None:
         self.stage.cut_power()
@@ -164,7 +178,7 @@ class PowerCut(Fault):
 
 
 FAULTS: list[type[Fault]] = [
-    *_of_each(_Kill, "kill", "SIGKILL of the {}"), KillAll, KillStorm,
+    *_of_each(_Kill, "kill", "SIGKILL of the {}"), KillMounter, KillAll, KillStorm,
     KillWithEmptyPools, KillWithInactivePools,
     *_of_each(_Stop, "stop", "SIGSTOP of the {}, SIGCONT after 2 to 5 s"),
     Freeze, Restart, Reload, PowerCut,

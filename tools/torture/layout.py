@@ -1,16 +1,18 @@
-"""The layout of the node under test: two volume groups, each with a thin pool and two classes."""
+"""The layout of the node under test: three volume groups, each with a thin pool and two classes.
+The lanes of the client use two of them, and the tenants use the third."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-MIB = 1 << 20
+from .tenants.combination import GROUP as TENANT_GROUP
+from .tenants.combination import MIB, POOL, Combination, device_class
+
 EXTENT = 4 * MIB
 BLOCK = 4096
 SLOT = 16 * BLOCK
 """Contents are written and compared in pieces of this size."""
 
-POOL = "pool"
 POOL_BYTES = 256 * MIB
 OVERPROVISION = 4
 PV_BYTES = 1024 * MIB
@@ -25,9 +27,10 @@ class DeviceClass:
     erases: bool = False
 
 
-GROUPS = ("vg_a", "vg_b")
+LANE_GROUPS = ("vg_a", "vg_b")
+GROUPS = (*LANE_GROUPS, TENANT_GROUP)
 FAULTY_GROUP = "vg_a"
-"""The group whose devices faults affect. The other group must not be affected."""
+"""The group whose devices faults affect. The other groups must not be affected."""
 
 CLASSES = {entry.name: entry for entry in (
     DeviceClass("thick-a", "vg_a", False, erases=True),
@@ -43,6 +46,7 @@ LANES = ("thick-a", "thin-a", "thin-a", "thick-b", "thin-b")
 _DISKS = "/dev/disk/by-id/virtio-data"
 PVS = {"pv_a0": ("vg_a", f"{_DISKS}0"), "pv_a1": ("vg_a", f"{_DISKS}1"), "pv_b0": ("vg_b", f"{_DISKS}2")}
 PV_START_SECTORS = 2048
+TENANT_DISK = f"{_DISKS}3"
 
 
 def linear_table(pv: str) -> str:
@@ -69,4 +73,23 @@ device-classes:
     type: thin
     spare-gb: 0
     thin-pool: {name: pool, overprovision-ratio: 4.0}
+"""
+
+
+def tenant_config(combination: Combination | None) -> str:
+    """The continuation of CONFIG. Without a combination, erasures run at full speed."""
+    erase, rate, growth = "zero", 1 << 20, ""
+    if combination:
+        erase, rate = combination.erase, 1 if combination.erasing_group else 100
+        growth = {"fixed": "", "growing": ", autoextend: {}",
+                  "capped": ", autoextend: {step: 64Mi, max-size: "
+                            f"{combination.most_pool_bytes // MIB}Mi}}"}[combination.pool]
+    common = f"volume-group: {TENANT_GROUP}, spare-gb: 0, erase: {erase}"
+    return f"""\
+  - {{name: {device_class(False)}, {common}, erase-rate-mib: {rate}}}
+  - {{name: {device_class(True)}, {common}, type: thin,
+     thin-pool: {{name: {POOL}, overprovision-ratio: 1000000{growth}}}}}
+csi: {{}}
+io-limit-cgroups: [/sys/fs/cgroup/tenants.slice]
+transfers: {{local-roots: [/torture], cpu-percent: 200}}
 """

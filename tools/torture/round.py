@@ -1,4 +1,5 @@
-"""One round: requests while one kind of fault is injected, and then the comparison of states."""
+"""Rounds come in pairs. In the first, the tenants work without faults. In the second, the client
+joins them while one kind of fault is injected, and then the states are compared."""
 
 from __future__ import annotations
 
@@ -10,13 +11,15 @@ from pathlib import Path
 from tools.testbed.vm import CommandFailed
 
 from . import agreement
-from .fault import Fault
+from .draw import draw
+from .fault import Fault, NoFault
 from .health import Injection, judge
 from .layout import EXTENT
 from .model import Finding, Model, content_findings
 from .plan import Planner
 from .stage import Stage
-from .tally import Kind, Tally
+from .tally import Tally
+from .tenancy import Tenancy
 
 _PATIENCE_SECONDS = 150
 """The time after the last fault at which a repeated request without a final response counts as
@@ -32,6 +35,8 @@ _BETWEEN_LOOKS_SECONDS = 2
 
 
 class Round:
+    _tenancy: Tenancy
+
     def __init__(self, stage: Stage, model: Model, planner: Planner, tally: Tally,
                  directory: Path) -> None:
         """Writes a file into `directory` for each round with findings."""
@@ -40,24 +45,34 @@ class Round:
         self._model = model
         self._planner = planner
         self._tally = tally
+        self._begin = 0
 
     def run(self, number: int, kind_of_fault: type[Fault]) -> list[Finding]:
-        begin = self._stage.now()
+        """Both rounds of a pair get the same `kind_of_fault`. The first has an odd number."""
+        if number % 2:
+            self._begin = self._stage.now()
         try:
-            found = self._try(number, begin, kind_of_fault)
+            found = (self._first if number % 2 else self._second)(number, kind_of_fault)
         except CommandFailed:
             # The node may not answer any more.
             with suppress(CommandFailed):
-                self._write_evidence(number, begin)
+                self._write_evidence(number, self._begin)
             raise
         if found:
-            self._write_evidence(number, begin)
+            self._write_evidence(number, self._begin)
         return found
 
-    def _try(self, number: int, begin: int, kind_of_fault: type[Fault]) -> list[Finding]:
+    def _first(self, number: int, next_fault: type[Fault]) -> list[Finding]:
+        combination = draw(self._tally.seed, number, self._tally.pairs.keys(),
+                           may_grow=not next_fault.fills_pool)
+        self._tenancy = Tenancy(self._stage, combination, self._tally,
+                                self._directory / f"tenants-{number}.log")
+        return self._tenancy.begin()
+
+    def _second(self, number: int, kind_of_fault: type[Fault]) -> list[Finding]:
         chance = random.Random(f"{self._tally.seed}/fault/{number}")
         fault = kind_of_fault(self._stage, chance)
-        kind = self._tally.kinds.setdefault(fault.name, Kind(fault.how))
+        kind = self._tally.kinds[fault.name]
         if fault.pools:
             self._stage.reset_pools(fault.pools)
             for volume in self._model.present():
@@ -66,25 +81,20 @@ class Round:
         fault.prepare()
         plan = self._planner.plan(number, self._model)
         self._stage.start_client(number, plan, _PATIENCE_SECONDS)
+        if kind_of_fault is not NoFault:
+            self._tenancy.begin_faults()
         spans = self._inject(number, fault, chance)
         found = self._end()
-        ends = [begin for begin, _ in spans[1:]] + [self._stage.now()]
+        ends = [*(begin for begin, _ in spans), self._stage.now()][1:]
         injections = [Injection(begin, healed, until)
                       for (begin, healed), until in zip(spans, ends, strict=True)]
         journal = self._stage.journal(number)
         judge(kind, fault.told, injections, journal)
-        for entry in journal:
-            if "code" in entry:
-                self._tally.answers[entry["code"]] += 1
-                if entry["code"] == "INTERNAL":
-                    self._tally.internal[entry["message"]] += 1
+        self._tally.count_answers(journal)
         found += self._model.replay(plan, journal)
         found += self._compare()
-        kind.rounds += 1
         kind.injected += len(injections)
-        self._tally.rounds += 1
         self._tally.operations, self._tally.requests = self._model.operations, self._model.requests
-        self._tally.add(kind, fault.name, number, found)
         return found
 
     def _write_evidence(self, number: int, since: int) -> None:
@@ -109,6 +119,7 @@ class Round:
             spans.append((begin, self._stage.now()))
             if fault.ends_client:
                 self._stage.resume_client(number, _PATIENCE_SECONDS)
+                self._tenancy.resume()
         self._stage.await_entries(number, _BUSY_ENTRIES, _BUSY_SECONDS)
         return spans
 
@@ -117,9 +128,11 @@ class Round:
         said = self._stage.await_health(_HEALTH_SECONDS)
         if said:
             found.append(Finding("stuck", f"{_HEALTH_SECONDS} s after the last fault: {said}"))
+        self._tenancy.end_faults()
         if not self._stage.end_client(_PATIENCE_SECONDS + 30):
             found.append(Finding("stuck", "the client did not end"))
             self._stage.kill_client()
+        found += self._tenancy.end()
         said = self._stage.await_erasures(_PATIENCE_SECONDS)
         if said:
             found.append(Finding("stuck", f"the erasures did not end: {said}"))

@@ -10,13 +10,13 @@ from pathlib import Path
 
 from tools.testbed.vm import CommandFailed, Machine
 
-from . import faults_disks, faults_processes
-from .fault import Fault
+from . import faults_disks, faults_processes, tenancy
+from .fault import Fault, NoFault
 from .model import Finding, Model
 from .plan import Planner
 from .round import Round
 from .stage import Stage
-from .tally import Tally
+from .tally import Kind, Tally
 
 ALL: dict[str, type[Fault]] = {
     fault.name: fault for fault in (*faults_processes.FAULTS, *faults_disks.FAULTS)}
@@ -30,7 +30,7 @@ class UnknownFault(Exception):
 class Options:
     seed: str
     minutes: float
-    """No round begins after this time."""
+    """No pair of rounds begins after this time."""
     faults: tuple[type[Fault], ...]
     result: Path
     """The path of the result, which is written after each round. A round with findings also writes
@@ -42,6 +42,8 @@ def chosen(words: str) -> tuple[type[Fault], ...]:
     """The kinds of faults for a list of names or prefixes; for "", all that run by default."""
     if not words:
         return tuple(fault for fault in ALL.values() if not fault.off)
+    if words == NoFault.name:
+        return (NoFault,)
     found: dict[str, type[Fault]] = {}
     for word in words.split(","):
         named = {name: fault for name, fault in ALL.items()
@@ -58,40 +60,42 @@ def least_tried(faults: tuple[type[Fault], ...], tally: Tally, order: random.Ran
     def share(fault: type[Fault]) -> float:
         kind = tally.kinds.get(fault.name)
         return kind.injected / fault.wanted if kind else 0.0
-    # Every run begins with the kinds that need pools without volumes.
     for fault in faults:
-        if fault.pools and fault.name not in tally.kinds:
+        if fault.early and fault.name not in tally.kinds:
             return fault
     least = min(map(share, faults))
     return order.choice([fault for fault in faults if share(fault) == least])
 
 
 def run(machine: Machine, options: Options, report: Callable[[str], None]) -> Tally:
-    """Rounds of one kind of fault each. The kind with the fewest injections is first."""
+    """Pairs of rounds: one without faults, and one with the kind that has the fewest injections."""
     tally = Tally(options.seed)
     model = Model()
     stage = Stage(machine)
+    tenancy.install(stage)
     report("the node is ready")
     until = time.monotonic() + options.minutes * 60
     one_round = Round(stage, model, Planner(options.seed), tally, options.result.parent)
     order = random.Random(f"{options.seed}/order")
-    while time.monotonic() < until and tally.rounds != options.rounds:
+    while time.monotonic() < until and (options.rounds is None or tally.rounds < options.rounds):
         fault = least_tried(options.faults, tally, order)
-        begin = time.monotonic()
-        number = tally.rounds + 1
-        try:
-            found = one_round.run(number, fault)
-        except CommandFailed as error:
-            # The state of the node is unknown, so the run ends with the findings until now.
-            found = [Finding("stuck", f"the round could not continue: {error}")]
-            tally.rounds = number
-            tally.add(tally.kinds[fault.name], fault.name, number, found)
-            until = 0.0
-        kind = tally.kinds[fault.name]
-        report(f"round {tally.rounds}: {fault.name}, {kind.injected} so far; "
-               f"{tally.operations} operations in all; {time.monotonic() - begin:.0f} s; "
-               + tally.summary())
-        tally.write(options.result)
-        for finding in found:
-            report(f"  {finding.kind}: {finding.text}")
+        for present in (NoFault, fault):
+            kind = tally.kinds.setdefault(present.name, Kind(present.how))
+            kind.rounds += 1
+            tally.rounds += 1
+            begin, failed = time.monotonic(), False
+            try:
+                found = one_round.run(tally.rounds, fault)
+            except CommandFailed as error:
+                found, failed = [Finding("stuck", f"the round could not continue: {error}")], True
+            tally.add(kind, present.name, tally.rounds, found)
+            report(f"round {tally.rounds}: {present.name}; {time.monotonic() - begin:.0f} s; "
+                   f"{tally.operations + tally.tenant_operations} operations and "
+                   f"{len(tally.pairs)} pairs so far; {tally.summary()}")
+            tally.write(options.result)
+            for finding in found:
+                report(f"  {finding.kind}: {finding.text}")
+            if failed:
+                # The state of the node is unknown.
+                return tally
     return tally

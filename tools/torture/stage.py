@@ -10,10 +10,13 @@ from tools.testbed.vm import Machine
 
 from . import facts
 from .layout import (
-    CONFIG, ERASURE_PREFIX, EXTENT, GROUPS, POOL, POOL_BYTES, PVS, SLOT, linear_table,
+    CONFIG, ERASURE_PREFIX, EXTENT, GROUPS, LANE_GROUPS, POOL, POOL_BYTES, PVS, SLOT, TENANT_DISK,
+    TENANT_GROUP, linear_table, tenant_config,
 )
 from .model import Entry, Operation, Volume
 from .plan import lines
+from .tenants.combination import DIRECTORY as TENANCY
+from .tenants.combination import GROUP_BYTES
 
 CONFIG_PATH = "/etc/topolvm/lvmd.yaml"
 _SLOW_SECONDS = 300
@@ -21,9 +24,7 @@ _BOOT_SECONDS = 120
 _STOP_FILE = "/run/torture-stop"
 # On a separate disk, so that no fault of the system under test can lose it.
 _DIRECTORY = "/torture"
-# Requests that wait for space in a full pool fail after 5 s, not after a minute.
-_NO_SPACE = "modprobe dm_thin_pool\necho 5 >/sys/module/dm_thin_pool/parameters/no_space_timeout\n"
-_CLIENT = "/usr/lib/lvmd/tests/torture-client"
+CLIENT = "/usr/lib/lvmd/tests/torture-client"
 _DEVICES_PATH = "/usr/local/sbin/torture-devices"
 _UNIT = f"""\
 [Unit]
@@ -44,11 +45,12 @@ _WAIT = "x-systemd.device-timeout=900"
 _PREPARE = f"""
 set -e
 mkfs.ext4 -q -F /dev/vdf 64M && mkfs.ext4 -q -F /dev/vdg 512M
-mkdir -p {_DIRECTORY} /var/lib/lvmd /etc/topolvm
+mkdir -p {_DIRECTORY} /var/lib/lvmd /var/lib/kubelet /etc/topolvm
 chmod 700 /var/lib/lvmd
 printf '/dev/vdf /var/lib/lvmd ext4 {_WAIT} 0 0\\n/dev/vdg {_DIRECTORY} ext4 {_WAIT} 0 0\\n' >>/etc/fstab
+echo 'none /var/lib/kubelet tmpfs mode=755 0 0' >>/etc/fstab
 systemctl daemon-reload
-mount /var/lib/lvmd && mount {_DIRECTORY}
+mount /var/lib/kubelet && mount /var/lib/lvmd && mount {_DIRECTORY}
 chmod +x {_DEVICES_PATH}
 systemctl -q enable --now torture-devices.service
 udevadm settle
@@ -75,18 +77,22 @@ class Stage:
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
         script = "".join(f"dmsetup create {pv} --table '{linear_table(pv)}'\n" for pv in PVS)
-        machine.write_file(_DEVICES_PATH, f"#!/bin/sh\nset -e\n{_NO_SPACE}udevadm settle\n{script}".encode(), 0o755)
+        machine.write_file(_DEVICES_PATH, f"#!/bin/sh\nset -e\nmodprobe dm_thin_pool\nudevadm settle\n{script}".encode(), 0o755)
         machine.write_file("/etc/systemd/system/torture-devices.service", _UNIT.encode())
         self.shell(_PREPARE)
-        for group in GROUPS:
+        for group in LANE_GROUPS:
             pvs = " ".join(f"/dev/mapper/{pv}" for pv, (owner, _) in PVS.items() if owner == group)
             # A small metadata area, which can be filled in seconds, has space for a hundred volumes.
             self.shell(f"pvcreate -q --metadatasize 128k --dataalignment 128k {pvs} && "
                        f"vgcreate -q {group} {pvs}")
             self._create_pool(group)
+        self.shell(f"pvcreate -q -y --setphysicalvolumesize {GROUP_BYTES}b {TENANT_DISK} && "
+                   f"vgcreate -q {TENANT_GROUP} {TENANT_DISK} && "
+                   f"lvcreate -q -y --type thin-pool -l 1 -n {POOL} {TENANT_GROUP}")
+        self._tenant_config = tenant_config(None)
         self.write_config(CONFIG)
-        self.shell("systemctl -q enable lvmd.socket lvmd.service && "
-                   "systemctl start lvmd.socket lvmd.service && sync")
+        self.shell("systemctl -q enable --now lvmd.socket lvmd-csi.socket lvmd.service && sync || "
+                   "{ journalctl -n 20 -u lvmd; exit 1; }")
         said = self.await_health(_BOOT_SECONDS)
         if said:
             raise RuntimeError(f"lvmd does not serve before the first round: {said}")
@@ -99,8 +105,8 @@ class Stage:
                    f"/dev/mapper/{first}:0-{POOL_BYTES // EXTENT + 1}")
 
     def reset_pools(self, state: str) -> None:
-        """Removes all thin volumes. `state` is as `Fault.pools`."""
-        for group in GROUPS:
+        """Removes all thin volumes of the lanes. `state` is as `Fault.pools`."""
+        for group in LANE_GROUPS:
             if state == "empty":
                 self.shell(f"lvremove -q -f {group}/{POOL}")
                 self._create_pool(group)
@@ -121,7 +127,14 @@ class Stage:
         return int(self.shell("date +%s%3N"))
 
     def write_config(self, text: str) -> None:
-        self.machine.write_file(CONFIG_PATH, text.encode())
+        """`text` has the classes of the lanes."""
+        self.machine.write_file(CONFIG_PATH, (text + self._tenant_config).encode())
+
+    def configure_tenants(self, text: str) -> None:
+        self._tenant_config = text
+        self.write_config(CONFIG)
+        self.shell("systemctl reload lvmd.service")
+        self.await_health(_BOOT_SECONDS)
 
     def pids(self, prefix: str) -> list[int]:
         """The processes whose command line begins with this text."""
@@ -156,7 +169,7 @@ class Stage:
     def resume_client(self, number: int, patience: int) -> None:
         groups = " ".join(f"--group {group}" for group in GROUPS)
         self.shell(f"systemctl reset-failed torture-client 2>/dev/null; "
-                   f"systemd-run -q --collect --unit=torture-client {_CLIENT} run "
+                   f"systemd-run -q --collect --unit=torture-client {CLIENT} run "
                    f"--plan {_DIRECTORY}/plan-{number} --journal {_DIRECTORY}/journal-{number} "
                    f"--stop-file {_STOP_FILE} --patience {patience} {groups}")
 
@@ -187,8 +200,9 @@ class Stage:
         """Information about a round with findings: logs since `since` (ms), and the actual
         state."""
         return self.machine.run(
-            f"journalctl --no-pager -o short-unix -u 'lvmd*' --since @{since // 1000}; "
+            f"journalctl --no-pager -o short-unix -u 'lvmd*' -u 'torture*' --since @{since // 1000}; "
             f"echo; journalctl --no-pager -o short-unix -k --since @{since // 1000}; "
+            f"echo; cat {TENANCY}/combination; echo; cat {TENANCY}/journal; "
             f"echo; cat {_DIRECTORY}/journal-{number}; echo; date +%s; timeout 15 lvmd health; "
             "systemctl list-jobs; systemctl status --no-pager -n 0 lvmd.service; uptime; "
             "udevadm control --ping --timeout=5; ls -l /run/udev/queue; "
@@ -207,7 +221,7 @@ class Stage:
             return {}
         asked = "".join(json.dumps({"path": f"/dev/{volume.group}/{volume.name}", "offset": offset,
                                     "bytes": SLOT}) + "\n" for volume, offset in wanted)
-        done = self.machine.run([_CLIENT, "read"], timeout=_SLOW_SECONDS, data=asked.encode(),
+        done = self.machine.run([CLIENT, "read"], timeout=_SLOW_SECONDS, data=asked.encode(),
                                 check=True)
         answers: list[dict[str, Any]] = [json.loads(line) for line in done.output.splitlines()]
         return {(volume.name, offset): Read(answer["errno"], answer["contents"])

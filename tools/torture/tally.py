@@ -7,7 +7,8 @@ from collections import Counter
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
-from .model import Finding
+from .model import Entry, Finding
+from .tenants.combination import FEATURES, OPERATIONS, PAIRS
 
 KINDS = ("lost", "leaked", "wrong", "stuck")
 RIGHT_AGAIN_SECONDS = 15.0
@@ -47,6 +48,26 @@ class Tally:
     """Messages of responses INTERNAL, which must not occur."""
     kinds: dict[str, Kind] = field(default_factory=dict)
     findings: list[dict[str, str]] = field(default_factory=list)
+    tenant_operations: int = 0
+    tenant_checks: int = 0
+    """How often the tenants have found the right contents in a volume or a copy."""
+    pairs: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """The number of the tenants' operations, by feature and operation."""
+
+    def count_answers(self, journal: list[Entry]) -> None:
+        for entry in journal:
+            if "code" in entry:
+                self.answers[entry["code"]] += 1
+                if entry["code"] == "INTERNAL":
+                    self.internal[entry["message"]] += 1
+
+    def count_tenants(self, journal: list[Entry]) -> None:
+        self.count_answers(journal)
+        for entry in journal:
+            self.tenant_checks += entry["event"] == "checked"
+            if entry["event"] == "operation":
+                self.tenant_operations += 1
+                self.pairs.update((feature, entry["operation"]) for feature in entry["features"])
 
     def add(self, kind: Kind, name: str, number: int, found: list[Finding]) -> None:
         for finding in found:
@@ -60,8 +81,9 @@ class Tally:
     def write(self, path: Path) -> None:
         # asdict() makes a Counter that counts the items of a Counter.
         kinds = {name: vars(kind) for name, kind in self.kinds.items()}
+        pairs = {"/".join(pair): self.pairs[pair] for pair in sorted(PAIRS)}
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(json.dumps(vars(self) | {"kinds": kinds}, indent=1) + "\n",
+        path.write_text(json.dumps(vars(self) | {"kinds": kinds, "pairs": pairs}, indent=1) + "\n",
                         encoding="utf-8")
 
     def summary(self) -> str:
@@ -70,19 +92,28 @@ class Tally:
                          for one in KINDS)
 
     def table(self) -> str:
-        header = ("fault", "injected", *KINDS, "reported after", "right after", "late")
+        header = ("fault", "rounds", "injected", *KINDS, "reported after", "right after", "late")
         rows = [header] + [
-            (name, str(kind.injected), *(str(getattr(kind, one)) for one in KINDS),
+            (name, str(kind.rounds), str(kind.injected),
+             *(str(getattr(kind, one)) for one in KINDS),
              _seconds(kind.told_seconds), _seconds(kind.right_seconds), str(kind.late))
             for name, kind in self.kinds.items()]
-        widths = [max(len(row[at]) for row in rows) for at in range(len(header))]
-        lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip()
-                 for row in rows]
+        pairs = [("feature", *OPERATIONS)] + [
+            (feature, *(str(self.pairs[feature, operation]) if (feature, operation) in PAIRS
+                        else "-" for operation in OPERATIONS)) for feature in FEATURES]
         answers = ", ".join(f"{count} {code}" for code, count in self.answers.most_common())
-        return "\n".join([*lines, "", f"seed {self.seed}: {self.rounds} rounds, "
-                          f"{self.operations} operations, {self.requests} requests "
-                          f"(answers: {answers}); "
-                          + self.summary()])
+        return "\n".join([
+            *_aligned(rows), "", *_aligned(pairs), "",
+            f"tenants: {self.tenant_operations} operations, {self.tenant_checks} checks of "
+            f"contents, {len(self.pairs)} of {len(PAIRS)} pairs reached",
+            f"client: {self.operations} operations, {self.requests} requests",
+            f"answers: {answers}", f"seed {self.seed}: {self.rounds} rounds; {self.summary()}"])
+
+
+def _aligned(rows: list[tuple[str, ...]]) -> list[str]:
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip()
+            for row in rows]
 
 
 def _seconds(value: float | None) -> str:

@@ -12,7 +12,7 @@ from typing import Any
 
 from . import agreement
 from .facts import Facts, Process
-from .layout import CLASSES, EXTENT, OVERPROVISION, POOL_BYTES
+from .layout import CLASSES, EXTENT, GROUPS, OVERPROVISION, POOL_BYTES
 from .model import Entry, Finding, Model, Operation, content_findings
 from .plan import OPERATIONS, Planner
 from .run import ALL, UnknownFault, chosen, least_tried
@@ -75,7 +75,7 @@ def facts(*rows: dict[str, Any], **changes: Any) -> Facts:
         for row in rows}
     names = ("/usr/sbin/lvmd --config x", "/usr/lib/lvmd/lvmd-server",
              *(f"/usr/lib/lvmd/lvmd-{process} {group}" for process in ("observer", "worker")
-               for group in ("vg_a", "vg_b")))
+               for group in GROUPS))
     good: dict[str, Any] = {
         "volumes": [*pools, *rows],
         "groups": {name: {"vg_free_count": "0"} for name in ("vg_a", "vg_b")}, "checked": "agreed",

@@ -1,0 +1,2 @@
+"""The tenants of the torture run. This package runs in the VM, and imports only the standard
+library."""

@@ -1,0 +1,134 @@
+"""Calls of lvmd, which are repeated as Kubernetes repeats them, and the judgement of errors."""
+
+from __future__ import annotations
+
+import json
+import queue
+import subprocess
+from collections.abc import Callable
+from typing import Any
+
+from .combination import GROUP, device_class
+from .journal import HEALTH_SECONDS, PATIENCE_SECONDS, Clock, Journal, Violation
+from .pool import Pool
+
+Message = dict[str, Any]
+
+_SOCKET = "/run/topolvm/lvmd.sock"
+_CSI_SOCKET = "/var/lib/kubelet/plugins/topolvm.io/csi.sock"
+_UNDECIDED = ("UNAVAILABLE", "ABORTED", "DEADLINE_EXCEEDED", "CANCELLED")
+_TRANSFERS = "lvmd.v1.TransferService"
+_TRANSFER_SECONDS = 900
+
+
+class NoSpace(Exception):
+    """An operation has failed, and a pool that was full and could not grow explains it."""
+
+
+class Relay:
+    """Makes calls through processes of `torture-client relay`. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._idle: queue.SimpleQueue[subprocess.Popen[str]] = queue.SimpleQueue()
+
+    def __call__(self, method: str, request: Message) -> Message:
+        try:
+            process = self._idle.get_nowait()
+        except queue.Empty:
+            process = subprocess.Popen(["/usr/lib/lvmd/tests/torture-client", "relay"], text=True,
+                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        socket = _CSI_SOCKET if method.startswith("csi.") else _SOCKET
+        print(json.dumps({"socket": socket, "method": method, "request": request}),
+              file=process.stdin, flush=True)
+        answer = json.loads(process.stdout.readline())
+        self._idle.put(process)
+        return answer
+
+
+class Client:
+    def __init__(self, send: Callable[[str, Message], Message], pool: Pool, clock: Clock,
+                 journal: Journal) -> None:
+        self.send, self.pool, self.clock, self.journal = send, pool, clock, journal
+
+    def healthy(self) -> bool:
+        """True if lvmd reports neither a failure nor a warning for the tenants' group."""
+        status = self.send("lvmd.v1.StatusService.GetStatus", {}).get("response", {})
+        return any(group["name"] == GROUP and group["healthy"] and not group["message"]
+                   for group in status.get("volume_groups", []))
+
+    def call(self, method: str, *, needs_space_since: float | None = None, accept: str = "OK",
+             before_attempt: Callable[[], None] = lambda: None, **request: Any) -> Message:
+        """Repeats the call until its code is OK or `accept`, and returns the response. Raises
+        NoSpace if it fails and the pool has been exhausted after `needs_space_since`. Raises
+        Violation if it keeps failing."""
+        begin = reported = self.clock.now()
+        what = f"{method.rpartition('.')[2]} {request.get('name', request.get('volume_id', ''))}"
+        while True:
+            before_attempt()
+            asked = self.clock.now()
+            answer = self.send(method, request)
+            code = answer["code"]
+            self.journal.write("answer", call=what, code=code, message=answer["message"],
+                               seconds=round(self.clock.now() - asked, 1))
+            if code in ("OK", accept):
+                return answer.get("response", {})
+            failure = f"{what} returns {code}: {answer['message']}"
+            # The pause also gives the pool's observer the time to see the cause.
+            self.clock.sleep(1)
+            if (needs_space_since is not None and code not in _UNDECIDED
+                    and self.pool.exhausted >= needs_space_since):
+                raise NoSpace(failure)
+            if code in ("INTERNAL", "UNKNOWN") and self.clock.disturbed < begin - HEALTH_SECONDS:
+                raise Violation("wrong", f"without a fault, {failure}")
+            if code in ("ABORTED", "DEADLINE_EXCEEDED") or asked - begin < 1 or not self.healthy():
+                reported = self.clock.now()
+            if asked - max(reported, self.clock.disturbed) > HEALTH_SECONDS:
+                raise Violation("wrong", f"lvmd is healthy, but for {HEALTH_SECONDS} s {failure}")
+            if self.clock.calm_seconds(begin) > PATIENCE_SECONDS:
+                raise Violation("stuck", f"after {PATIENCE_SECONDS} s, {failure}")
+
+    def volumes(self, prefix: str) -> dict[str, bool]:
+        """For each volume whose name has this beginning, whether it is thin."""
+        return {volume["name"]: thin for thin in (True, False) for volume in self.call(
+            "proto.VGService.GetLVList", device_class=device_class(thin))["volumes"]
+            if volume["name"].startswith(prefix)}
+
+    def create(self, name: str, thin: bool, size: int, encrypted: bool = False) -> None:
+        self.call("lvmd.v1.VolumeService.CreateVolume", name=name, device_class=device_class(thin),
+                  size_bytes=size, encrypted=encrypted,
+                  needs_space_since=self.clock.now() if thin else None)
+
+    def copy(self, source: str, name: str, access: str, since: float, **options: Any) -> None:
+        """Takes a snapshot of a source that has been in use from `since` on."""
+        try:
+            self.call("proto.LVService.CreateLVSnapshot", name=name, source_volume=source,
+                      device_class=device_class(True), access_type=access,
+                      needs_space_since=since, **options)
+        except NoSpace as refusal:
+            if name in self.volumes(name):
+                raise Violation("leaked", f"{name} exists, although {refusal}") from None
+            raise
+
+    def remove(self, name: str, thin: bool) -> None:
+        self.call("proto.LVService.RemoveLV", name=name, device_class=device_class(thin),
+                  accept="NOT_FOUND")
+
+    def transfer(self, method: str, **request: Any) -> None:
+        """Runs StartBackup or StartRestore to its end. Starts it again if a fault has ended it."""
+        while True:
+            begin = self.clock.now()
+            since = begin if method == "StartRestore" else None
+            state = self.call(f"{_TRANSFERS}.{method}", needs_space_since=since, **request)
+            name = {"operation": state["operation"], "id": state["id"]}
+            while state["phase"] in ("PHASE_PENDING", "PHASE_RUNNING"):
+                if self.clock.calm_seconds(begin) > _TRANSFER_SECONDS:
+                    raise Violation("stuck", f"a transfer does not end: {state}")
+                self.clock.sleep(1)
+                state = self.send(f"{_TRANSFERS}.Get", name).get("response", state)
+            if state["phase"] == "PHASE_SUCCEEDED":
+                return
+            failure = f"{method} {request['name']} has failed: {state['error']}"
+            if since is not None and self.pool.exhausted >= since:
+                raise NoSpace(failure)
+            if self.clock.disturbed < begin or not state["error"]["transient"]:
+                raise Violation("wrong", failure)
