@@ -79,7 +79,10 @@ bool relay(std::istream& calls, std::ostream& answers) {
     }
     const std::string socket = call.at("socket");
     if (!channels.contains(socket)) channels[socket] = connect(socket);
-    answers << call_method(channels[socket], *method, *request).dump() << '\n' << std::flush;
+    const auto answer = call_method(channels[socket], *method, *request);
+    // Idle channels would keep reconnecting while lvmd is away.
+    if (answer.at("code") == "UNAVAILABLE") channels.clear();
+    answers << answer.dump() << '\n' << std::flush;
   }
   return true;
 }

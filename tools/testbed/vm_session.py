@@ -17,7 +17,7 @@ from .errors import DevError
 from .go import build as go_tools
 from .paths import CACHE
 from .progress import Progress
-from .vm import cluster, hosts
+from .vm import cluster, hardware, hosts
 
 # The Go programs of the VM. restic is where lvmd expects it.
 _PROGRAMS = {"grpcurl": "/usr/local/bin/grpcurl", "restic": "/usr/bin/restic"}
@@ -28,8 +28,8 @@ _ERRORS = (vm.AgentError, vm.BuildError, vm.QemuError, vm.CommandFailed)
 
 
 @contextmanager
-def installed_vm(progress: Progress, share: Path | None = None,
-                 tree: Tree = Tree()) -> Iterator[vm.Machine]:
+def installed_vm(progress: Progress, share: Path | None = None, tree: Tree = Tree(),
+                 processors: int = hardware.PROCESSORS) -> Iterator[vm.Machine]:
     """A machine with the files of `tree`, restored from the snapshot. `share` is readable at /mnt.
 
     Makes the snapshot while the compiler runs.
@@ -40,7 +40,8 @@ def installed_vm(progress: Progress, share: Path | None = None,
         installed = install_tree(progress, tree)
         saved = saving.result()
     try:
-        with vm.Machine(saved, build_tree=installed, share=share, progress=progress) as machine:
+        with vm.Machine(saved, build_tree=installed, share=share, progress=progress,
+                        processors=processors) as machine:
             yield machine
     except _ERRORS as error:
         raise DevError(f"the test VM: {error}") from error

@@ -16,7 +16,7 @@ from tools.testbed import build, packages
 from tools.testbed.errors import DevError
 from tools.testbed.paths import BUILD
 from tools.testbed.progress import Progress
-from tools.testbed.vm import AgentError, CommandFailed, Machine, QemuError, hosts
+from tools.testbed.vm import AgentError, CommandFailed, Machine, QemuError, hardware, hosts
 from tools.testbed.vm_session import installed_vm, select_host, snapshot
 
 from . import run as torture
@@ -51,6 +51,9 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         "(default: all that are not off)")
     parser.add_argument("--host", choices=hosts.HOSTS,
                         help="the distribution in the VM (default: this machine's)")
+    parser.add_argument("--processors", type=int, choices=range(1, hardware.PROCESSORS + 1),
+                        default=hardware.PROCESSORS,
+                        help="the CPUs of the VM (default: %(default)s); use 1 on a busy host")
     parser.add_argument("--tree", type=Path, metavar="DIRECTORY",
                         help="test this installed tree instead of the build, such as a copy of "
                         ".cache/install from another commit")
@@ -75,8 +78,8 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     options = torture.Options(seed, arguments.minutes, faults, path, arguments.rounds)
     progress(f"torture with --seed {seed}")
     try:
-        with (_vm_with(arguments.tree, progress) if arguments.tree
-              else installed_vm(progress)) as machine:
+        with (_vm_with(arguments.tree, progress, arguments.processors) if arguments.tree
+              else installed_vm(progress, processors=arguments.processors)) as machine:
             tally = torture.run(machine, options, progress)
     except (AgentError, CommandFailed, QemuError) as error:
         raise DevError(f"torture with --seed {seed}: {error}") from error
@@ -85,12 +88,13 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
 
 
 @contextmanager
-def _vm_with(tree: Path, progress: Progress) -> Iterator[Machine]:
+def _vm_with(tree: Path, progress: Progress, processors: int) -> Iterator[Machine]:
     """A VM with another version of lvmd, and with the client of this one."""
     built = build.build(progress, replace(build.GCC, targets=(_CLIENT_TARGET,)))
     with tempfile.TemporaryDirectory() as copy:
         shutil.copytree(tree, copy, symlinks=True, dirs_exist_ok=True)
         Path(copy + CLIENT).parent.mkdir(exist_ok=True)
         shutil.copy(built / _CLIENT_TARGET, copy + CLIENT)
-        with Machine(snapshot(progress), build_tree=Path(copy), progress=progress) as machine:
+        with Machine(snapshot(progress), build_tree=Path(copy), progress=progress,
+                     processors=processors) as machine:
             yield machine

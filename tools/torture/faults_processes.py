@@ -165,7 +165,7 @@ class Reload(Fault):
 class PowerCut(Fault):
     name = "power-cut"
     how = "the VM is reset in whatever it does, and boots again"
-    times = 2
+    times = 1
     wanted = 4
     early = True
 

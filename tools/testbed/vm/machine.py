@@ -77,14 +77,14 @@ class Machine:
         ) as directory:
             scratch = Path(directory)
             self._restore(scratch)
-        for number in range(self._processors, hardware.PROCESSORS):
-            self.run(f"echo 0 >/sys/devices/system/cpu/cpu{number}/online", check=True)
-        self._mount_share()
+        self._prepare_guest()
         if self._build_tree:
             self._report("installing the build in the VM")
             self.run(INSTALL, timeout=INSTALL_SECONDS, check=True)
 
-    def _mount_share(self) -> None:
+    def _prepare_guest(self) -> None:
+        for number in range(self._processors, hardware.PROCESSORS):
+            self.run(f"echo 0 >/sys/devices/system/cpu/cpu{number}/online", check=True)
         if self._share:
             self.run("mount -o ro /dev/disk/by-id/virtio-share /mnt", check=True)
 
@@ -164,7 +164,7 @@ class Machine:
         self._agent = Agent(machine.agent)
         self._agent.wait_for_start(BOOT_SECONDS)
         self._agent.sync(RESTORE_SECONDS)
-        self._mount_share()
+        self._prepare_guest()
 
     def throttle(self, disk: str, bytes_per_second: int) -> None:
         """Limits the speed of the disk ("data1"); 0: no limit. Waiting requests continue when the

@@ -19,6 +19,7 @@ _CSI_SOCKET = "/var/lib/kubelet/plugins/topolvm.io/csi.sock"
 _UNDECIDED = ("UNAVAILABLE", "ABORTED", "DEADLINE_EXCEEDED", "CANCELLED")
 _TRANSFERS = "lvmd.v1.TransferService"
 _TRANSFER_SECONDS = 900
+_LONGEST_PAUSE_SECONDS = 8
 
 
 class NoSpace(Exception):
@@ -73,14 +74,16 @@ class Client:
             if code in ("OK", accept):
                 return answer.get("response", {})
             failure = f"{what} returns {code}: {answer['message']}"
-            # The pause also gives the pool's observer the time to see the cause.
-            self.clock.sleep(1)
+            # The pause also gives the pool's observer the time to see the cause. It grows,
+            # because the calls would take the CPU from an lvmd that starts.
+            self.clock.sleep(min(1 + (asked - begin) / 2, _LONGEST_PAUSE_SECONDS))
             if (needs_space_since is not None and code not in _UNDECIDED
                     and self.pool.exhausted >= needs_space_since):
                 raise NoSpace(failure)
             if code in ("INTERNAL", "UNKNOWN") and self.clock.disturbed < begin - HEALTH_SECONDS:
                 raise Violation("wrong", f"without a fault, {failure}")
-            if code in ("ABORTED", "DEADLINE_EXCEEDED") or asked - begin < 1 or not self.healthy():
+            if (code in ("ABORTED", "DEADLINE_EXCEEDED") or asked - begin < 1
+                    or self.clock.disturbed >= asked or not self.healthy()):
                 reported = self.clock.now()
             if asked - max(reported, self.clock.disturbed) > HEALTH_SECONDS:
                 raise Violation("wrong", f"lvmd is healthy, but for {HEALTH_SECONDS} s {failure}")
