@@ -26,7 +26,7 @@ _GROUP = "vgcreate -q vg /dev/disk/by-id/virtio-data0 && mkdir -p /etc/topolvm"
 _CONFIG = """\
 device-classes: [{name: thick, volume-group: vg, default: true, spare-gb: 0}]
 """
-# Below 512 MiB, mkfs.ext4 would choose blocks of 1 KiB, except on the sectors of dm-crypt.
+# Below 512 MiB, mkfs.ext4 would choose blocks of 1 KiB.
 _VOLUMES = f"""
 set -e
 systemctl start lvmd-ro.socket
@@ -38,7 +38,7 @@ for name in encrypted limited-luks; do
 done
 lvcreate -qy -L 1G -n lv vg
 lvcreate -qy -L 1040M -n luks vg
-cryptsetup luksFormat -q --pbkdf pbkdf2 --sector-size 4096 /dev/vg/luks /root/key
+cryptsetup luksFormat -q --pbkdf pbkdf2 --sector-size 512 /dev/vg/luks /root/key
 cryptsetup open --key-file /root/key /dev/vg/luks luks
 for device in /dev/vg/lv /dev/mapper/luks; do
   mkfs.ext4 -q -E lazy_itable_init=0 $device
