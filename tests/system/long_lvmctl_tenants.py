@@ -3,6 +3,7 @@ docs/internals/protocol.md."""
 
 from __future__ import annotations
 
+import struct
 import uuid
 from collections.abc import Iterator
 
@@ -82,7 +83,8 @@ def test_no_device_on_a_volume_becomes_a_disk(host: Host) -> None:
 
     loop = claim(host)
     refuses(loop)
-    host.shell(f"udevadm settle && addpart {loop} 1 2048 200000")
+    host.write("/root/mbr", struct.pack("<450xB3xII48xH", 0x83, 2048, 200000, 0xAA55))
+    host.shell(f"dd if=/root/mbr of={loop} conv=fsync && udevadm settle && partx --update {loop}")
     refuses(f"{loop}p1")
     host.shell(f"dmsetup create top --table '0 200000 linear {loop}p1 0'")
     refuses("/dev/mapper/top")
@@ -160,7 +162,7 @@ def test_doctor_warns_while_commands_by_hand_see_into_volumes(host: Host) -> Non
     host.shell("dmsetup rename top lvmd-secret-lvmdcrypt")
     check('global_filter = ["r|^/dev/loop|"]', "encrypted volumes")
     check(advised, "")
-    add = "lvmdevices --config devices/use_devicesfile=1 --adddev"
+    add = "lvm lvmdevices --config devices/use_devicesfile=1 --adddev"
     host.shell(f"dmsetup remove --retry lvmd-secret-lvmdcrypt && {add} /dev/vdb")
     check("use_devicesfile = 1", "")
     host.shell(f"{add} {loop}")
