@@ -27,6 +27,8 @@ Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) 
   std::optional<model::LogicalVolume> before;
   if (const model::LogicalVolume* const lv = state.group->find(intent.volume)) before = *lv;
   if (intent.kind == Intent::Kind::kRemove) {
+    // The limits may apply to udev, whose scan would keep the volume open for minutes.
+    if (!model::io_limits_of(*before).is_unlimited()) monitor_.lift_limits(*before);
     RETURN_IF_ERROR(check_unused(*state.group, *before));
     RETURN_IF_ERROR(prepare_removal(intents_, *state.group, *before, intent.erase));
   }

@@ -24,6 +24,8 @@ using std::chrono_literals::operator""s;
 
 // udev opens a volume briefly after each change. A volume that stays open for longer is in use.
 constexpr auto kCloseTimeout = 1s;
+// With IO limits, udev may have to catch up on several scans.
+constexpr auto kLimitedCloseTimeout = 5s;
 constexpr auto kInterval = 50ms;
 
 Failure in_use(const model::LogicalVolume& lv, const std::vector<std::string>& users,
@@ -52,7 +54,9 @@ Status remove_unused_mapping(const model::VolumeGroup& group, const model::Logic
 Status check_unused(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
   RETURN_IF_ERROR(remove_unused_mapping(group, lv));
   devmapper::DeviceMapper device_mapper;
-  const auto deadline = std::chrono::steady_clock::now() + kCloseTimeout;
+  const auto deadline =
+      std::chrono::steady_clock::now() +
+      (model::io_limits_of(lv).is_unlimited() ? kCloseTimeout : kLimitedCloseTimeout);
   for (;;) {
     ASSIGN_OR_RETURN(const auto device, device_mapper.device(group.id, lv.id));
     if (!device) return {};
