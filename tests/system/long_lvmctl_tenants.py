@@ -163,7 +163,8 @@ def test_doctor_warns_while_commands_by_hand_see_into_volumes(host: Host) -> Non
     check('global_filter = ["r|^/dev/loop|"]', "encrypted volumes")
     check(advised, "")
     add = "lvm lvmdevices --config devices/use_devicesfile=1 --adddev"
-    host.shell(f"dmsetup remove --retry lvmd-secret-lvmdcrypt && {add} /dev/vdb")
+    host.shell("set -e; dmsetup remove --retry lvmd-secret-lvmdcrypt; "
+               f"for disk in $(vgs --noheadings -o pv_name lvmd); do {add} $disk; done")
     check("use_devicesfile = 1", "")
     host.shell(f"{add} {loop}")
     check("use_devicesfile = 1", loop)
