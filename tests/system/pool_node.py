@@ -36,6 +36,7 @@ vgcreate -q vg /dev/disk/by-id/virtio-data0
 {_POOLS}
 printf {KEY} >/root/key
 systemctl start limited.slice
+sync
 """
 _RESET = f"""
 rm -f /run/lvmd.failpoint; systemctl stop writer; systemctl reset-failed; pkill -xf 'sleep infinity'
