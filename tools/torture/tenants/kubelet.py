@@ -46,7 +46,9 @@ class Volume:
         self._change("NodePublishVolume", target_path=self.path)
 
     def unstage(self) -> None:
-        if os.path.isdir(self._staging):
+        # stat(2) fails for an xfs that the kernel has shut down.
+        parent, name = os.path.split(self._staging)
+        if os.path.isdir(parent) and name in os.listdir(parent):
             self._node("NodeUnpublishVolume", target_path=self.path)
             self._node("NodeUnstageVolume", staging_target_path=self._staging)
             os.rmdir(self._staging)
