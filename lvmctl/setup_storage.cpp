@@ -138,7 +138,7 @@ Result<std::uint64_t> check_disk(const std::string& disk, const LvmView& view) {
   // A PV without a volume group has no data. An interrupted vgcreate leaves one.
   if (known.is_pv) signatures.erase("LVM2_member");
   const std::string found = fmt::format("has a signature ({})", fmt::join(signatures, ", "));
-  UniqueFd fd{::open(disk.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)};
+  const UniqueFd fd{::open(disk.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)};
   if (!fd && errno == EBUSY)
     return refuse((signatures.empty() ? "" : found + " and ") + "is mounted or otherwise in use");
   if (!signatures.empty())

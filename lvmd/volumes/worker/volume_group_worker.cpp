@@ -34,6 +34,27 @@ ChangeOutcome postponed(Error error, model::VgState state) {
       .volume = std::unexpected(std::move(error)), .state = std::move(state), .is_postponed = true};
 }
 
+ChangeOutcome succeeded(std::string_view name, model::VgState state) {
+  if (!state.group) return failed(state.group.error(), state);
+  std::optional<model::LogicalVolume> volume;
+  if (const model::LogicalVolume* const lv = state.group->find(name)) volume = *lv;
+  return {.volume = std::move(volume), .state = std::move(state)};
+}
+
+// Returns nullopt unless the change is a snapshot that LVM must not take now.
+std::optional<ChangeOutcome> prepare_source(Flushes& flushes, const Intent& intent,
+                                            const model::VgState& state) {
+  if (intent.kind != Intent::Kind::kSnapshot) return std::nullopt;
+  const std::string& source = intent.ownership.source;
+  const auto ready = flushes.prepare(*state.group, *state.group->find(source));
+  if (!ready) return failed(ready.error(), state);
+  if (*ready) return std::nullopt;
+  return postponed(
+      make_error(Code::kAborted,
+                 "the cached data of source_volume {} is still being written: try again", source),
+      state);
+}
+
 std::string_view source_of(const SnapshotRequest& request) { return request.source; }
 template <typename Request>
 std::string_view source_of(const Request& /*request*/) {
@@ -161,16 +182,7 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
       return failed(recovered.error(), std::move(state));
   const auto plan = planner(*state.group, catalog_, request);
   if (!plan) return fail_or_postpone(plan.error(), request.device_class, std::move(state));
-  if (plan->intent.kind == Intent::Kind::kSnapshot) {
-    const auto ready = flushes_.prepare(*state.group, *state.group->find(source));
-    if (!ready) return failed(ready.error(), std::move(state));
-    if (!*ready)
-      return postponed(
-          make_error(Code::kAborted,
-                     "the cached data of source_volume {} is still being written: try again",
-                     source),
-          std::move(state));
-  }
+  if (auto outcome = prepare_source(flushes_, plan->intent, state)) return *std::move(outcome);
   if ((std::is_same_v<Request, CreateRequest> || std::is_same_v<Request, ResizeRequest>) &&
       !reclaimed && !plan->commands.empty() && pool_of(catalog_, request.device_class).empty())
     return failed(reclaimed.error(), std::move(state));
@@ -187,11 +199,7 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
     return fail_or_postpone(done.error(), request.device_class, std::move(state));
   }
   if (supersedes) recover();
-  const auto lv = find_in(state, request.name);
-  if (!lv) return failed(lv.error(), std::move(state));
-  std::optional<model::LogicalVolume> volume;
-  if (*lv != nullptr) volume = **lv;
-  return {.volume = std::move(volume), .state = std::move(state)};
+  return succeeded(request.name, std::move(state));
 }
 
 ChangeOutcome VolumeGroupWorker::fail_or_postpone(Error error, std::string_view device_class,

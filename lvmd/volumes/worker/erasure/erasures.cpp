@@ -211,19 +211,7 @@ void Erasures::advance(model::VgState& state) {
   if (may_try(kFreedExtents)) record_result(kFreedExtents, reclaimer_.reclaim_removed(state));
   for (const model::LogicalVolume& lv : queue_) {
     if (running_ || !state.group) break;
-    if (!may_try(lv.path)) continue;
-    if (!is_erased(lv)) {
-      // The erasure continues after a failure, and frees all the space at its end.
-      if (pool_waits_ && reduced_size(lv) < lv.size) record_result(kForPool, reduce(lv, state));
-      continue;
-    }
-    Status done = check_erasable(*state.group, lv);
-    if (done) done = remover_(lv, state);
-    if (!record_result(lv.path, done)) continue;
-    std::error_code error;
-    std::filesystem::remove(checkpoint_of(lv), error);
-    log::info(fmt::format("erased and removed {}", lv.path),
-              {{log::kVg, state.name}, {log::kLv, lv.name}});
+    if (may_try(lv.path)) free_erased(lv, state);
   }
   // The pool grows before anything else takes the space or the disk's time.
   if (pool_waits_ && state.group && state.group->free() > free) return wake();
@@ -233,6 +221,21 @@ void Erasures::advance(model::VgState& state) {
     record_result(kAllFreeSpace, useful ? reclaimer_.advance_free_space(state) : useful);
   }
   if (!running_ && state.group) start_next(state);
+}
+
+void Erasures::free_erased(const model::LogicalVolume& lv, model::VgState& state) {
+  if (!is_erased(lv)) {
+    // The erasure continues after a failure, and frees all the space at its end.
+    if (pool_waits_ && reduced_size(lv) < lv.size) record_result(kForPool, reduce(lv, state));
+    return;
+  }
+  Status done = check_erasable(*state.group, lv);
+  if (done) done = remover_(lv, state);
+  if (!record_result(lv.path, done)) return;
+  std::error_code error;
+  std::filesystem::remove(checkpoint_of(lv), error);
+  log::info(fmt::format("erased and removed {}", lv.path),
+            {{log::kVg, state.name}, {log::kLv, lv.name}});
 }
 
 // An inactive LV changes in one commit, so no crash leaves a device on extents that are free.

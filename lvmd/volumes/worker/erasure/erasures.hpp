@@ -86,6 +86,8 @@ class Erasures {
   // Reads the volume group and advances the work. Returns true if the volume group changed.
   [[nodiscard]] bool examine();
   void advance(model::VgState& state);
+  // Removes the LV if it is erased, or reduces it if a pool waits.
+  void free_erased(const model::LogicalVolume& lv, model::VgState& state);
   // Frees the erased end of a thick LV.
   [[nodiscard]] Status reduce(const model::LogicalVolume& lv, model::VgState& state);
   void start_next(model::VgState& state);
