@@ -75,8 +75,12 @@ class PoolHost(AttributesHost):
                    device_class=device_class, access_type="rw")
 
     def snapshot(self, source: str, name: str, device_class: str) -> Answer:
-        self.begin_snapshot(source, name, device_class)
-        return self.end(name)
+        """On a slow host, the flush can outlast one call."""
+        for _ in range(5):
+            self.begin_snapshot(source, name, device_class)
+            if (answer := self.end(name)).code != "DEADLINE_EXCEEDED":
+                break
+        return answer
 
     def scatter(self, path: str, count: int) -> None:
         """Makes one buffered write of 4 KiB in each of the first `count` ranges of 64 KiB."""
