@@ -1,26 +1,36 @@
 #include "lvmd/volumes/observer/disk_sizes.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/sysmacros.h>
 
-#include <fstream>
 #include <string>
 #include <system_error>
 #include <utility>
 
 #include "lib/base/files.hpp"
 #include "lib/base/parse_number.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::volumes::observer {
 namespace {
 
 // The size in sectors; 0 if the disk does not exist, has no medium, or is an LV or its mapping.
-std::uint64_t size_of(const std::filesystem::path& disk) {
-  if (model::is_lv_or_mapping(first_line(disk / "dm/uuid"), first_line(disk / "dm/name"))) return 0;
-  std::uint64_t sectors = 0;
-  std::ifstream{disk / "size"} >> sectors;
-  return sectors;
+std::uint64_t size_of(const std::filesystem::path& link) {
+  // Between two reads, the number in `link` can pass to another device.
+  const UniqueFd directory{::open(link.c_str(), O_PATH | O_CLOEXEC)};
+  if (!directory) return 0;
+  const std::filesystem::path disk = fmt::format("/proc/self/fd/{}", directory.get());
+  const auto sectors = parse_number<std::uint64_t>(first_line(disk / "size"));
+  const std::string uuid = first_line(disk / "dm/uuid");
+  const std::string name = first_line(disk / "dm/name");
+  if (model::is_lv_or_mapping(uuid, name)) return 0;
+  // A mapped device that is being removed loses its name and its UUID before its size.
+  if (std::error_code ignored;
+      name.empty() && read_symlink(disk, ignored).string().contains("/block/dm-"))
+    return 0;
+  return sectors.value_or(0);
 }
 
 }  // namespace

@@ -75,3 +75,11 @@ TEST_CASE("LVM volumes are not disks, other mapped devices are [P-STATE-1]", "[o
   sysfs.remove("254:1");
   CHECK(disks.update(makedev(254, 1)) == Change::kGone);
 }
+
+TEST_CASE("a volume that is being removed is not a new disk [P-STATE-1]", "[observer]") {
+  const Sysfs sysfs;
+  DiskSizes disks{sysfs.path()};
+  sysfs.set_size("dm-0", 2048);
+  fs::create_symlink("dm-0", sysfs.path() / "dev/block/254:0");
+  CHECK(disks.update(makedev(254, 0)) == Change::kNone);
+}
