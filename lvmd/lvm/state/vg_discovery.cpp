@@ -196,6 +196,8 @@ Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
   failure_.reset();
   const auto host = scan_host(limit);
   const auto printed = host ? run_vgs(*host, limit) : std::unexpected(host.error());
+  next_limit_ =
+      has_timed_out(printed) ? std::min(2 * next_limit_, 8 * kDiscoveryTimeout) : kDiscoveryTimeout;
   if (printed) return identify(*printed, host->devices, /*may_record=*/true);
   Error error =
       make_error(Code::kUnavailable, "LVM finds no volume group {} that this host may use: {}",
@@ -204,7 +206,7 @@ Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
     error =
         make_error(Code::kDeadlineExceeded,
                    "LVM did not report the devices of volume group {} within {} s: a device does "
-                   "not respond",
+                   "not respond, or the host is overloaded",
                    volume_group_, std::chrono::duration_cast<std::chrono::seconds>(limit).count());
   else if (!hidden_.empty())
     error =

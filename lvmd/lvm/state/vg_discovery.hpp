@@ -70,6 +70,9 @@ class VgDiscovery {
   //   DeadlineExceeded    An LVM command timed out, or the VG was not found while some devices
   //                       hang. The caller should retry soon.
   [[nodiscard]] Result<model::VgAccess> query(std::chrono::milliseconds limit = kDiscoveryTimeout);
+  // The limit for the next query(). It doubles with each consecutive timeout of LVM, up to eight
+  // times kDiscoveryTimeout, because on an overloaded host no attempt would finish otherwise.
+  [[nodiscard]] std::chrono::seconds next_limit() const { return next_limit_; }
 
   // The two steps of query(), for a caller that must not record a UUID. They return LVM's errors
   // unchanged.
@@ -118,6 +121,7 @@ class VgDiscovery {
   // The devices that hung during the last query, and the error of that query.
   std::vector<std::string> hidden_;
   std::optional<Error> failure_;
+  std::chrono::seconds next_limit_ = kDiscoveryTimeout;
 };
 
 // Parses the output of `vgs --noheadings -o pv_name,pv_uuid,vg_uuid,vg_systemid`. Returns

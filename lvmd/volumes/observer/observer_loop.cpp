@@ -30,9 +30,9 @@ using std::chrono_literals::operator""ms;
 constexpr auto kCheckInterval = 5s;
 // A disk counts as hung after this timeout, so a hang is detected within 13 s.
 constexpr std::chrono::seconds kDiskLimit{8};
-// Discovery and `lvm fullreport` have their own timeouts. These constants add a margin.
-constexpr std::chrono::seconds kQueryLimit{state::kDiscoveryTimeout + 2s};
-constexpr std::chrono::seconds kLvmLimit{state::kReportTimeout + 2s};
+// Discovery and `lvm fullreport` have their own timeouts. A step has a margin beyond them.
+constexpr auto kMargin = 2s;
+constexpr std::chrono::seconds kLvmLimit{state::kReportTimeout + kMargin};
 // The smallest read that every disk accepts with O_DIRECT.
 constexpr std::size_t kProbeSize = 4096;
 
@@ -257,8 +257,9 @@ void ObserverLoop::work() {
 void ObserverLoop::discover() {
   observation_.discovery_begun(Clock::now());
   auto access = [this] {
-    const StepGuard step{*this, fmt::format("vgs {}", observation_.name()), kQueryLimit};
-    return discovery_.query();
+    const StepGuard step{*this, fmt::format("vgs {}", observation_.name()),
+                         discovery_.next_limit() + kMargin};
+    return discovery_.query(discovery_.next_limit());
   }();
   observation_.set_access(std::move(access), Clock::now());
   const auto& former = observation_.former_devices();

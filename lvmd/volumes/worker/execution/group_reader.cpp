@@ -29,8 +29,8 @@ GroupReader::GroupReader(std::string volume_group, std::vector<std::string> lvm,
 
 Result<model::VgAccess> GroupReader::refresh_access() {
   const StepDeadline deadline{events_, fmt::format("vgs {}", volume_group_),
-                              state::kDiscoveryTimeout + kGrace};
-  access_ = discovery_.query();
+                              discovery_.next_limit() + kGrace};
+  access_ = discovery_.query(discovery_.next_limit());
   if (access_) {
     last_good_access_ = *access_;
     return access_;

@@ -18,8 +18,11 @@ class AskedLvm {
     std::ofstream{path()} << "#!/bin/sh\n" << script;
     std::filesystem::permissions(path(), std::filesystem::perms::owner_all);
   }
+  [[nodiscard]] VgDiscovery discovery() const {
+    return {"vg0", {path()}, record(), DeviceProbe{no_devices()}};
+  }
   [[nodiscard]] Result<model::VgAccess> query(std::chrono::milliseconds limit) const {
-    return VgDiscovery{"vg0", {path()}, record(), DeviceProbe{no_devices()}}.query(limit);
+    return discovery().query(limit);
   }
 
   [[nodiscard]] std::string record() const { return directory_.file("groups/vg0"); }
@@ -113,4 +116,15 @@ TEST_CASE("a query that does not end is stopped at the time limit [P-STATE-7]", 
   REQUIRE_FALSE(access);
   CHECK(access.error().code == Code::kDeadlineExceeded);
   CHECK_THAT(access.error().message, Catch::Contains("volume group vg0"));
+}
+
+TEST_CASE("the time limit doubles until a query ends [P-STATE-7]", "[state]") {
+  const AskedLvm asked{"echo /dev/none pv vg-id"};
+  VgDiscovery discovery = asked.discovery();
+  for (const auto limit : {20s, 40s, 80s, 80s}) {
+    REQUIRE_FALSE(discovery.query(0s));
+    CHECK(discovery.next_limit() == limit);
+  }
+  REQUIRE(discovery.query(80s));
+  CHECK(discovery.next_limit() == 10s);
 }
