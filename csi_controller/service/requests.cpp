@@ -10,6 +10,7 @@
 #include "csi_controller/service/placement.hpp"
 #include "csi_controller/service/responses.hpp"
 #include "lib/base/reason.hpp"
+#include "lib/fs_types/fs_type.hpp"
 
 namespace lvmd::controller {
 namespace {
@@ -90,7 +91,10 @@ Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
                 "never shrink",
                 size_of(object).value, range.limit)
         .because(reason::kInvalidSize);
-  ASSIGN_OR_RETURN(const auto size, wanted_size(range, std::nullopt));
+  const auto* const type = fs_types::find(request.volume_capability().mount().fs_type());
+  const bool grows = range.required > size_of(object).value;
+  const std::int64_t minimum = grows && type != nullptr ? type->min_expanded_mib * 1024 * 1024 : 0;
+  ASSIGN_OR_RETURN(const auto size, wanted_size(range, std::nullopt, minimum));
   ASSIGN_OR_RETURN(const auto grown, expand_volume(store, object, size, limit));
   response.set_capacity_bytes(size_of(grown).value);
   response.set_node_expansion_required(!request.volume_capability().has_block() ||

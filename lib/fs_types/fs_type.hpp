@@ -67,6 +67,8 @@ struct FsType {
   // The smallest device that mkfs accepts, and the size to which a smaller PVC is rounded up.
   std::int64_t min_mkfs_mib = 0;
   std::int64_t min_pvc_mib = 0;
+  // The smallest size to which the kernel expands the file system.
+  std::int64_t min_expanded_mib = 0;
   // Options of mkfs, separated by spaces. The UUID is appended to `mkfs_uuid_option`.
   std::string_view mkfs_options;
   std::string_view mkfs_uuid_option;

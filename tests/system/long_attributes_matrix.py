@@ -209,3 +209,19 @@ def test_a_publication_before_the_first_staging_does_no_harm(shared: AttributesH
     ok(volume.publish())
     assert write(volume) == read(volume)
     remove(volume)
+
+
+def test_a_btrfs_that_is_too_small_for_an_expansion_is_staged(shared: AttributesHost) -> None:
+    """[P-CSI-35, P-MOUNT-17]"""
+    volume = Claim(shared, False, "btrfs").create("200Mi --class thin")
+    ok(volume.stage())
+    ok(volume.unstage())
+    ok(volume.resize(220 * MIB))
+    ok(volume.stage())
+    ok(volume.publish())
+    refused = volume.expand(220 * MIB)
+    assert refused.code == "OUT_OF_RANGE" and "256 MiB" in refused.message, refused
+    ok(volume.resize(256 * MIB))
+    ok(volume.expand(256 * MIB))
+    assert total_of(volume) == 256 * MIB
+    remove(volume)

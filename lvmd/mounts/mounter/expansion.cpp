@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include "lib/base/failpoint.hpp"
 #include "lib/base/reason.hpp"
@@ -60,9 +61,14 @@ Result<v1::GrowFileSystemResponse> grow(const fs_types::FsType& type, const Open
                                             .volume = volume.device()};
   ASSIGN_OR_RETURN(const auto before, type.measure(mounted));
   ASSIGN_OR_RETURN(const auto device, device_bytes(volume));
-  if (const std::uint64_t blocks = blocks_to_fill(before, device); blocks != 0)
+  if (const std::uint64_t blocks = blocks_to_fill(before, device); blocks != 0) {
+    if (std::cmp_less(device >> 20U, type.min_expanded_mib))
+      return fail(Code::kOutOfRange,
+                  "the kernel expands a {} only to {} MiB or more: expand volume {} to that size",
+                  type.name, type.min_expanded_mib, volume.name);
     if (const int error = type.resize(mounted, blocks); error != 0)
       return expansion_error(volume, mount, error);
+  }
   ASSIGN_OR_RETURN(const auto after, type.measure(mounted));
   v1::GrowFileSystemResponse grown;
   grown.set_fs_type(mount.point.fs_type);

@@ -138,7 +138,9 @@ Status complete(const OpenVolume& volume, const ListedMount& mount,
     RETURN_IF_ERROR(make_new_root_writable(directory.get()));
   }
   const auto grown = expand_mount(volume, mount, roots);
-  return grown ? Status{} : std::unexpected(grown.error());
+  // A volume that is too small for an expansion must stay usable.
+  if (grown || grown.error().code == Code::kOutOfRange) return {};
+  return std::unexpected(grown.error());
 }
 
 // TopoLVM mounts the device itself for a pod that only reads, so the whole file system is

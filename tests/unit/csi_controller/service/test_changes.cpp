@@ -312,3 +312,21 @@ TEST_CASE("the node expands a raw block volume only if it is encrypted [C-ATTR-1
   REQUIRE(handle(request, response, store, long_limit()));
   CHECK(response.node_expansion_required() == encrypted);
 }
+
+TEST_CASE("a btrfs volume is expanded to a size that the kernel accepts [C-SIZE-5]",
+          "[csi][controller]") {
+  constexpr std::int64_t kMebibyte = 1 << 20;
+  const auto [required, size] = GENERATE(table<int, int>({{200, 200}, {220, 256}, {300, 300}}));
+  LogicalVolume object = sample_volume();
+  object.spec.size = "200Mi";
+  object.status.current_size = lvmd::api::Quantity{200 * kMebibyte};
+  FakeObjects store;
+  store.add(object);
+  csi_v1::ControllerExpandVolumeRequest request;
+  request.set_volume_id("uid-of-pvc-1");
+  request.mutable_capacity_range()->set_required_bytes(required * kMebibyte);
+  request.mutable_volume_capability()->mutable_mount()->set_fs_type("btrfs");
+  csi_v1::ControllerExpandVolumeResponse response;
+  REQUIRE(handle(request, response, store, long_limit()));
+  CHECK(response.capacity_bytes() == size * kMebibyte);
+}
