@@ -109,7 +109,12 @@ void add_problem_of_device(VolumeHealth& health, const internal::VolumeDevice& d
 void add_problem_of_file_system(VolumeHealth& health, const v1::GetUsageResponse& usage) {
   std::vector<std::string> counts;
   for (const v1::FileSystemError& error : usage.errors())
-    counts.push_back(fmt::format("{} is {}", error.kind(), error.count()));
+    if (error.kind() == "lost_writes")
+      add(health, ::csi::v1::DEGRADED, "WritesLost",
+          "the kernel could not write cached data of the volume: make room in its thin pool, "
+          "restart the pod, and check its data");
+    else
+      counts.push_back(fmt::format("{} is {}", error.kind(), error.count()));
   if (!counts.empty())
     add(health, ::csi::v1::DEGRADED, "FileSystemErrors",
         fmt::format("the kernel has recorded errors of the file system: {}",

@@ -132,9 +132,8 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
     host.restart()
     refusal = host.snapshot("a", "s", "fixed")
     assert refusal.code == "FAILED_PRECONDITION" and "restart the pod" in refusal.message
-    if fs_type == "btrfs":
-        usage = call(host.machine, "lvmd.v1.MountService/GetUsage", {"name": "a", "device_class": "fixed"})
-        assert usage.response["errors"]
+    usage = call(host.machine, "lvmd.v1.MountService/GetUsage", {"name": "a", "device_class": "fixed"})
+    assert "lost_writes" in [error["kind"] for error in usage.response["errors"]]
     if fs_type:
         host.ctl("unmount a")
         host.shell("udevadm settle")
@@ -142,6 +141,20 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
     else:
         host.shell("losetup -D; udevadm settle")
     ok(host.snapshot("a", "s", "fixed"))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("victims", ["lvmd-flusher", "lvmd.*"])
+def test_a_killed_flusher_hides_no_lost_writes(host: PoolHost, victims: str) -> None:
+    """The signal takes effect when the flusher has received the error. [P-SNAP-14]"""
+    host.shell(f"echo 30 >{NO_SPACE_TIMEOUT}")
+    host.scatter(host.volume("a", "256Mi", "fixed"), 2500)
+    assert host.snapshot("a", "s", "fixed").code == "RESOURCE_EXHAUSTED"
+    host.shell(f"pkill -KILL -x '{victims}'")
+    host.until("dmesg | grep 'error IO' && ! ls /run/lvmd/*.flushes/*")
+    host.shell("lvextend -q -L 512M vg/fixed")
+    host.until("lvmd health")
+    assert host.snapshot("a", "s", "fixed").code == "FAILED_PRECONDITION"
 
 
 @pytest.mark.long

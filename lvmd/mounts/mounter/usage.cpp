@@ -14,6 +14,7 @@
 #include "lib/base/reason.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/ipc/kubelet.hpp"
+#include "lvmd/lvm/devmapper/write_errors.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
@@ -116,6 +117,10 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
   usage.set_volume_bytes(
       static_cast<std::int64_t>(device - (is_closed ? feature::kLuksHeaderBytes : 0)));
   usage.set_read_only(volume.read_only);
+  const dev_t lv =
+      filesystem::to_dev_t({.major = job.device().major(), .minor = job.device().minor()});
+  if (std::error_code ignored; exists(devmapper::write_error_record(lv), ignored))
+    add_error(usage, "lost_writes", 1);
   if (published) {
     ASSIGN_OR_RETURN(const auto is_there, is_published_at(volume, *published));
     if (!is_there) return not_mounted(volume, target);

@@ -86,6 +86,12 @@ TEST_CASE("the health of a volume names the problem [P-CSI-27, P-CSI-28]", "[csi
     static_cast<void>(sample.block_devices.write("253:7/dm/suspended", "1\n"));
     problem = {::csi::v1::INACCESSIBLE, "DeviceSuspended", "the device of the volume is suspended"};
   }
+  SECTION("lost writes") {
+    sample.add_error("lost_writes", 1);
+    problem = {::csi::v1::DEGRADED, "WritesLost",
+               "the kernel could not write cached data of the volume: make room in its thin pool, "
+               "restart the pod, and check its data"};
+  }
   SECTION("errors of the file system") {
     sample.add_error("write_io_errs", 3);
     sample.add_error("corruption_errs", 1);

@@ -63,10 +63,14 @@ class Flusher {
   // A flusher that is killed during its freeze keeps the lock until the freeze is complete.
   Status lock_record() {
     for (;;) {
+      const bool existed = ::access(path_.c_str(), F_OK) == 0;
       record_.reset(::open(path_.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
       if (!record_) return fail(Code::kInternal, "{}", errno_error(errno, path_.string()).message);
-      if (::flock(record_.get(), LOCK_EX | LOCK_NB) == 0 && is_same_file(record_.get(), path_))
+      if (::flock(record_.get(), LOCK_EX | LOCK_NB) == 0 && is_same_file(record_.get(), path_)) {
+        // A killed flusher may have received the only report of a write error.
+        if (existed) static_cast<void>(devmapper::record_write_error_if_pool_fails(lv_));
         return {};
+      }
       record_.reset();
       if (is_dismissed(kRecordInterval)) return fail(Code::kAborted, "another flush still runs");
     }
