@@ -205,6 +205,8 @@ std::string check_storage(Report& report, const HostConfig& config) {
         report.error(fmt::format("there is no thin pool {}/{}", name, pool),
                      fmt::format("create it with `lvmctl setup --volume-group {}`", name));
   }
+  if (const std::string shortage = loop_file_shortage(); !shortage.empty())
+    report.warn(shortage, "remove other files from that file system, or enlarge it");
   return "all volume groups and thin pools exist";
 }
 

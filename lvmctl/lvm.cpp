@@ -1,8 +1,13 @@
 #include "lvmctl/lvm.hpp"
 
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "lvmctl/host.hpp"
+#include "lvmctl/output.hpp"
 
 namespace lvmd::ctl {
 
@@ -10,7 +15,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LvmVolume, uuid, type, tags)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LvmGroup, uuid, size_bytes, free_bytes, extent_bytes, devices,
                                    missing_disks, volumes)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LvmDisk, node, is_pv, group)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LvmView, disks, settings, has_devices_file)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LvmView, disks, settings, needs_devices_file)
 
 namespace {
 
@@ -45,6 +50,17 @@ Result<std::vector<std::string>> exposed_devices() {
 std::vector<std::string> lvm_query(std::vector<std::string> arguments) {
   arguments.insert(arguments.begin(), {kInspect, "query"});
   return arguments;
+}
+
+std::string loop_file_shortage() {
+  struct stat file{};
+  struct statvfs fs{};
+  if (::stat(kLoopFile, &file) != 0 || ::statvfs(kLoopFile, &fs) != 0) return {};
+  const std::uint64_t room = fs.f_bavail * fs.f_frsize;
+  if (std::cmp_greater_equal(room, file.st_size - file.st_blocks * S_BLKSIZE)) return {};
+  return fmt::format(
+      "writes to the volumes will fail after {}, because the file system of {} has no more room",
+      format_size(room), kLoopFile);
 }
 
 }  // namespace lvmd::ctl

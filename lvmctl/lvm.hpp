@@ -53,7 +53,7 @@ struct LvmView {
   // The value of --config with which LVM sees only the PVs of `group`, and `disks`.
   std::string settings;
   // A command with `settings` does not update the host's devices file.
-  bool has_devices_file = false;
+  bool needs_devices_file = false;
 };
 
 // Returns FailedPrecondition if a volume group of this name exists, but lvmd would not use it, for
@@ -66,5 +66,11 @@ struct LvmView {
 
 // Returns the command line that runs `lvm ARGUMENTS` on the host's devices, without LVM's locks.
 [[nodiscard]] std::vector<std::string> lvm_query(std::vector<std::string> arguments);
+
+// The sparse file that `setup --loop` uses as a disk.
+inline constexpr const char* kLoopFile = "/var/lib/lvmd/loop.img";
+
+// Returns a warning if the file system of kLoopFile has no room for the file's holes, or "".
+[[nodiscard]] std::string loop_file_shortage();
 
 }  // namespace lvmd::ctl

@@ -5,7 +5,6 @@
 #include <linux/fs.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -34,7 +33,6 @@ constexpr const char* kMetadataArea = "--metadatasize=16m";
 constexpr std::uint64_t kDiskOverhead = 20 * kMiB;
 constexpr std::uint64_t kMinDiskBytes = 64 * kMiB;
 // lvmd-loop.service attaches this file.
-constexpr const char* kLoopFile = "/var/lib/lvmd/loop.img";
 // lvcreate commits a pool as a small linear LV first. The tag shows that setup has made that LV.
 constexpr const char* kPoolTag = "lvmctl-setup";
 
@@ -169,7 +167,7 @@ Status add_disk(const Target& target, bool group_exists, const std::string& disk
   // lvmdevices reads only this disk. Its first run keeps the disk visible after an interruption,
   // and its second run records the id of the PV.
   const auto list_disk = [&] {
-    return view.has_devices_file ? execute({"lvm", "lvmdevices", "--adddev", node}) : Status{};
+    return view.needs_devices_file ? execute({"lvm", "lvmdevices", "--adddev", node}) : Status{};
   };
   RETURN_IF_ERROR(list_disk());
   // Without --yes, LVM refuses a disk that has got a signature since the check.
@@ -213,11 +211,8 @@ Status create_loop_file(std::uint64_t size) {
   const UniqueFd fd{::open(kLoopFile, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
   if (!fd || ::ftruncate(fd.get(), static_cast<off_t>(size)) != 0 || ::syncfs(fd.get()) != 0)
     return fail_errno(errno, kLoopFile);
-  if (struct statvfs fs{}; ::fstatvfs(fd.get(), &fs) == 0 && fs.f_bavail * fs.f_frsize < size)
-    note(
-        fmt::format("warning: writes to the volumes will fail after {}, because the file system of "
-                    "{} has no more room",
-                    format_size(fs.f_bavail * fs.f_frsize), kLoopFile));
+  if (const std::string shortage = loop_file_shortage(); !shortage.empty())
+    note("warning: " + shortage);
   return {};
 }
 

@@ -75,8 +75,7 @@ Result<Json> describe_group(const std::string& name, const model::VgAccess& acce
 Result<Json> describe_storage(VgDiscovery& discovery, const HostScan& host, const std::string& name,
                               std::span<const std::string> disks) {
   const auto access = discovery.find_group(host, kLimit);
-  Json result{{"disks", Json::object()},
-              {"has_devices_file", devices_file(host.configuration).has_value()}};
+  Json result{{"disks", Json::object()}};
   std::vector<std::string> devices;
   std::multimap<dev_t, std::string> pvs;
   if (!access || !disks.empty()) {
@@ -93,6 +92,11 @@ Result<Json> describe_storage(VgDiscovery& discovery, const HostScan& host, cons
   } else if (std::ranges::any_of(pvs, [&name](const auto& pv) { return pv.second == name; })) {
     return std::unexpected(access.error());
   }
+  // LVM creates the file for the first PV of a host, because it would hide any other one.
+  result["needs_devices_file"] =
+      devices_file(host.configuration).has_value() ||
+      (!access && pvs.empty() && setting_in(host.configuration, "use_devicesfile") == "1" &&
+       !without_quotes(setting_in(host.configuration, "devicesfile")).empty());
   for (const std::string& disk : disks) {
     const auto device =
         std::ranges::find(host.devices, device_number_of(disk), &HostDevice::number);

@@ -145,6 +145,8 @@ def test_a_loop_file_has_room_in_both_classes_and_survives_a_reboot(host: Host) 
     host.ctl("create one 1Gi --class thick")
     host.ctl("create two 1Gi --class thin")
     checksum = host.fill("kept")
+    # The root file system of the VM is smaller than the file.
+    assert "has no more room" in host.ctl("doctor").out
     host.refuses("setup --yes --loop 20Gi", FAILED, "another size")
     host.refuses("setup --yes --disk /dev/vdb", FAILED, "trial")
     host.shell("echo /dev/lvmd/kept /srv/kept ext4 x-systemd.device-timeout=600 0 2 >>/etc/fstab"

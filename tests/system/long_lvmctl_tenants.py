@@ -20,6 +20,8 @@ _RECORD = "/var/lib/lvmd/volume-groups/lvmd"
 @pytest.fixture(scope="module")
 def shared() -> Iterator[Host]:
     with new_host("--disk /dev/vdb") as prepared:
+        # A devices file would hide the tenants' devices.
+        prepared.shell("rm -rf /etc/lvm/devices")
         yield prepared
 
 
@@ -184,3 +186,11 @@ def test_setup_adds_its_disks_to_the_devices_file() -> None:
         assert "PVID=." not in host.shell("cat /etc/lvm/devices/system.devices")
         assert host.shell("pvs --noheadings -o pv_name").split() == [
             "/dev/ram0", "/dev/vdb", "/dev/vdc", "/dev/vdg"]
+
+
+def test_setup_creates_the_devices_file_with_the_first_pv() -> None:
+    """[P-STATE-13]"""
+    with new_host() as host:
+        host.write(_LVM_CONFIG, "devices { use_devicesfile = 1 }\n")
+        host.ctl("setup --yes --disk /dev/vdb")
+        host.shell("grep 'DEVNAME=/dev/vdb PVID=[^.]' /etc/lvm/devices/system.devices")
