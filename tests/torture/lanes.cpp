@@ -19,9 +19,10 @@ namespace {
 using nlohmann::json;
 using Clock = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds kFirstPause{100};
-constexpr std::chrono::milliseconds kLongestPause{1600};
-constexpr std::chrono::milliseconds kHealthInterval{500};
+// More frequent calls would take an emulated CPU from an lvmd that starts.
+constexpr std::chrono::milliseconds kFirstPause{400};
+constexpr std::chrono::milliseconds kLongestPause{6400};
+constexpr std::chrono::milliseconds kHealthInterval{1500};
 
 class Lane {
  public:

@@ -7,14 +7,14 @@ from collections.abc import Set
 from dataclasses import replace
 
 from .tenants.combination import (
-    ERASURES, FORMATS, GIB, GROUP_BYTES, MIB, NEARLY_FULL, POOLS, STEPS, THIN_ONLY, WRITERS,
+    ERASURES, FORMATS, GIB, GROUP_BYTES, MIB, NEARLY_FULL, PAIRS, POOLS, STEPS, THIN_ONLY, WRITERS,
     Combination, Filling, Profile, Step,
 )
 
 Pair = tuple[str, str]
 
 _POOL_CANDIDATES, _TENANT_CANDIDATES = 24, 40
-_TENANTS, _STEPS, _FURTHER_STEPS = 3, 3, 6
+_TENANTS, _STEPS, _FURTHER_STEPS, _MORE_FILLINGS = 3, 3, 6, 4
 _WEIGHTS = {"restage": 2, "expand": 2, "replace": 1, "snapshot": 3, "clone": 3}
 _LIMITS = ("wbps=1048576", "wiops=100", "rbps=8388608,wbps=4194304,riops=1000,wiops=400")
 # A thick tenant and a restored volume need less than this.
@@ -26,9 +26,10 @@ def draw(seed: str, number: int, reached: Set[Pair], may_grow: bool = True) -> C
     chance = random.Random(f"{seed}/tenants/{number}")
 
     def worth(combination: Combination) -> int:
-        # Transfers and nearly full pools have the fewest opportunities.
-        return sum((5 if feature == NEARLY_FULL else 1) * (3 if operation in STEPS["backup"] else 1)
-                   for feature, operation in pairs(combination) - reached)
+        # `_completed` adds the missing operations of all features that the tenants have.
+        features = {feature for feature, _ in pairs(combination)}
+        return (3 * sum(feature in features for feature, _ in PAIRS - reached)
+                + len(pairs(combination) - reached))
 
     def candidate() -> Combination:
         pool = chance.choice(POOLS) if may_grow else "fixed"
@@ -43,6 +44,7 @@ def draw(seed: str, number: int, reached: Set[Pair], may_grow: bool = True) -> C
 
     # With nothing reached, the best choice would be nearly the same for every seed.
     best = max((candidate() for _ in range(_POOL_CANDIDATES if reached else 1)), key=worth)
+    best = _completed(best, reached, chance)
     # The log of an xfs has 64 MiB.
     enough = (192 + 64 * sum(one.thin and one.format == "xfs" for one in best.tenants)) * MIB
     return replace(best, pool_bytes=enough if best.pool == "fixed" else 32 * MIB,
@@ -64,6 +66,31 @@ def pairs(combination: Combination) -> set[Pair]:
     return found
 
 
+def _completed(combination: Combination, reached: Set[Pair], chance: random.Random) -> Combination:
+    """Appends the steps that reach new pairs, so that even a slow host reaches all in an hour."""
+    steps = [Step(kind, burst=True, filling=replace(_filling(chance, kind), operation=operation))
+             for kind, operations in STEPS.items() for operation in operations
+             if (NEARLY_FULL, operation) not in reached | pairs(combination)
+             and combination.pool != "growing"][-_MORE_FILLINGS:]
+    for step in steps:
+        combination = _with(combination, step, reached)
+    for kind in ("backup", "snapshot", "clone", "expand", "replace"):
+        for _ in combination.tenants:
+            combination = _with(combination, Step(kind, burst=True), reached)
+    if not combination.erasing_group:
+        combination = _with(combination, Step("backup", to_thick=True), reached)
+    return combination
+
+
+def _with(combination: Combination, step: Step, reached: Set[Pair]) -> Combination:
+    """Gives the step to the tenant with which it reaches the most new pairs, if it reaches any."""
+    choices = [replace(combination, tenants=[replace(one, steps=[*one.steps, step]) if one is chosen
+                                             else one for one in combination.tenants])
+               for chosen in sorted(combination.tenants, key=lambda one: len(one.steps))
+               if chosen.thin or step.kind not in THIN_ONLY]
+    return max([combination, *choices], key=lambda choice: len(pairs(choice) - reached))
+
+
 def _tenant(chance: random.Random, number: int, beside: Combination) -> Profile:
     index = len(beside.tenants)
     last = index == _TENANTS - 1
@@ -72,7 +99,7 @@ def _tenant(chance: random.Random, number: int, beside: Combination) -> Profile:
     thin = index != 1 or beside.erasing_group or chance.random() < 0.6
     weights = {kind: weight for kind, weight in _WEIGHTS.items() if thin or kind not in THIN_ONLY}
     kinds = chance.choices(list(weights), list(weights.values()), k=_STEPS + _FURTHER_STEPS)
-    # Only one tenant makes a backup, which takes as long as many other steps.
+    # Only one tenant draws a backup, which takes as long as many other steps.
     if index == 0:
         kinds[chance.choice((0, _STEPS))] = "backup"
     filled = (chance.randrange(_STEPS), _STEPS + chance.randrange(_FURTHER_STEPS))

@@ -78,12 +78,13 @@ class KillMounter(Fault):
     name = "kill-mounter"
     how = "SIGKILL of the mounters, up to 1 s after one is seen"
     early = True
+    times = 3
 
     def inject(self) -> None:
         self.stage.try_shell(
             "while test $SECONDS -lt 20; do pgrep -x lvmd-mounter && "
             f"sleep {self.random.random():.2f} && pkill -KILL -x lvmd-mounter && break; "
-            "sleep 0.2; done")
+            "sleep 1; done")
 
 
 class KillWithEmptyPools(Fault):
@@ -117,7 +118,7 @@ class KillStorm(_ToProcess):
     name = "kill-storm"
     how = "SIGKILL of a process picked at random, eight times, a second apart at most"
     early = True
-    times = 5
+    times = 2
 
     def inject(self) -> None:
         for _ in range(8):

@@ -49,6 +49,8 @@ mkdir -p {_DIRECTORY} /var/lib/lvmd /var/lib/kubelet /etc/topolvm
 chmod 700 /var/lib/lvmd
 printf '/dev/vdf /var/lib/lvmd ext4 {_WAIT} 0 0\\n/dev/vdg {_DIRECTORY} ext4 {_WAIT} 0 0\\n' >>/etc/fstab
 echo 'none /var/lib/kubelet tmpfs mode=755 0 0' >>/etc/fstab
+# kubelet gives the pods this weight for each CPU.
+printf '[Slice]\\nCPUWeight=39\\n' >/etc/systemd/system/tenants.slice
 systemctl daemon-reload
 mount /var/lib/kubelet && mount /var/lib/lvmd && mount {_DIRECTORY}
 chmod +x {_DEVICES_PATH}
@@ -61,7 +63,7 @@ _AWAIT_ACTIVE = f"""
 while test $SECONDS -lt {_BOOT_SECONDS}; do
   inactive=$(lvs --noheadings --config backup/backup=0 -o lv_name --select 'lv_active=""' {" ".join(GROUPS)}) &&
     test -z "$(grep -v {ERASURE_PREFIX} <<<"$inactive")" && exit 0
-  sleep 0.5
+  sleep 3
 done
 exit 1
 """
@@ -148,7 +150,7 @@ class Stage:
         long."""
         done = self.machine.run(
             f"while test $SECONDS -lt {seconds}; do timeout 15 lvmd health >/tmp/torture-health 2>&1 "
-            "&& exit 0; sleep 0.5; done; cat /tmp/torture-health; exit 1", timeout=seconds * 2 + 60)
+            "&& exit 0; sleep 3; done; cat /tmp/torture-health; exit 1", timeout=seconds * 2 + 60)
         return "" if done.exit_code == 0 else done.output.strip()
 
     def await_erasures(self, seconds: int) -> str:
@@ -158,7 +160,7 @@ class Stage:
             f"while test $SECONDS -lt {seconds}; do said=$(timeout 15 lvmd health 2>&1) && "
             "[[ $said != *'is erasing'* ]] && "
             f"[[ $(timeout 60 lvs -o lv_name {' '.join(GROUPS)} 2>&1) != *{ERASURE_PREFIX}* ]] && "
-            'exit 0; sleep 0.5; done; echo "health: $said"; exit 1', timeout=seconds * 2 + 60)
+            'exit 0; sleep 3; done; echo "health: $said"; exit 1', timeout=seconds * 2 + 60)
         return "" if done.exit_code == 0 else done.output.strip()
 
     def start_client(self, number: int, plan: list[Operation], patience: int) -> None:
@@ -169,23 +171,25 @@ class Stage:
     def resume_client(self, number: int, patience: int) -> None:
         groups = " ".join(f"--group {group}" for group in GROUPS)
         self.shell(f"systemctl reset-failed torture-client 2>/dev/null; "
-                   f"systemd-run -q --collect --unit=torture-client {CLIENT} run "
+                   f"systemd-run -q --collect --unit=torture-client --slice=tenants.slice "
+                   f"{CLIENT} run "
                    f"--plan {_DIRECTORY}/plan-{number} --journal {_DIRECTORY}/journal-{number} "
                    f"--stop-file {_STOP_FILE} --patience {patience} {groups}")
 
     def await_entries(self, number: int, entries: int, seconds: int) -> None:
         """Waits until the client's journal has this number of new entries, or the time is over."""
         journal = f"{_DIRECTORY}/journal-{number}"
-        self.shell(f"count() {{ cat {journal} 2>/dev/null | wc -l; }}; end=$(($(count) + {entries})); "
-                   f"while test $SECONDS -lt {seconds}; do test $(count) -ge $end && exit 0; sleep 0.25; "
-                   "done; exit 0")
+        self.shell(f"touch {journal}; mapfile before <{journal}; "
+                   f"while sleep 0.5; mapfile now <{journal}; "
+                   f"((SECONDS < {seconds} && ${{#now[@]}} < ${{#before[@]}} + {entries})); do :; done")
 
     def end_client(self, seconds: int) -> bool:
         """Waits until the client has finished its running operations. False if that takes too
         long."""
         done = self.machine.run(
             f"touch {_STOP_FILE}; while test $SECONDS -lt {seconds}; do "
-            "systemctl -q is-active torture-client || exit 0; sleep 0.25; done; exit 1",
+            "test -d /sys/fs/cgroup/tenants.slice/torture-client.service || exit 0; sleep 2; "
+            "done; exit 1",
             timeout=seconds * 2 + 60)
         return done.exit_code == 0
 

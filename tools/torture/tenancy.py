@@ -39,7 +39,7 @@ class Tenancy:
         self.resume()
         waiting = " -a ".join(f"-e {DIRECTORY}/{tenant.name}.waiting"
                               for tenant in self._combination.tenants)
-        self._follow(f"while {_RUNNING} && ! test {waiting}; do sleep 1; done")
+        self._follow(f"while {_RUNNING} && ! test {waiting}; do sleep 2; done")
         return self._findings()
 
     def resume(self) -> None:
@@ -55,7 +55,7 @@ class Tenancy:
         self._stage.shell(f"touch {DIRECTORY}/stop && rm -f {DIRECTORY}/faults")
 
     def end(self) -> list[Finding]:
-        self._follow(f"while {_RUNNING}; do sleep 1; done")
+        self._follow(f"while {_RUNNING}; do sleep 2; done")
         self._stage.shell(f"grep -q '\"event\": \"finished\"' {DIRECTORY}/journal")
         if self._combination.erasing_group:
             self._stage.configure_tenants(tenant_config(None))

@@ -299,8 +299,8 @@ def test_a_seed_repeats_a_combination() -> None:
     assert loads(dumps(draw("1", 1, set()))) == draw("1", 1, set()) != draw("2", 1, set())
 
 
-def test_six_combinations_have_all_pairs() -> None:
+def test_four_combinations_have_all_pairs() -> None:
     reached: set[tuple[str, str]] = set()
-    for number in range(1, 12, 2):
+    for number in range(1, 8, 2):
         reached |= pairs(draw("1", number, reached))
     assert reached == PAIRS
