@@ -184,3 +184,34 @@ def test_bad_mkfs_options_are_errors(host: AttributesHost) -> None:
     host.ctl("create b 8Mi --mkfs-option-class trial")
     host.refuses("mount b --format ext4", FAILED, "written no file system")
     assert ":fs=" not in host.shell("lvs -o lv_tags vg/b")
+
+
+_METADATA_OF_A_CRASH = """
+set -e
+load() { dmsetup load vg-small_tdata --table "$1"; dmsetup resume vg-small_tdata; }
+data=$(dmsetup table vg-small_tdata) metadata=$(dmsetup table vg-small_tmeta)
+read _ size _ place <<<$data
+load "0 $size delay $place 0 $place 600000 $place 0"
+dd if=/dev/zero of=/dev/vg/a bs=64k seek=1 count=1 oflag=direct &
+until dmsetup status vg-small-tpool | grep ' 2/'; do sleep 0.2; done
+# A message commits the allocation, while the chunk is not mapped yet.
+dmsetup message vg-small-tpool 0 reserve_metadata_snap
+dmsetup message vg-small-tpool 0 release_metadata_snap
+dd if=/dev/mapper/vg-small_tmeta of=/root/metadata bs=1M iflag=direct
+load "$data"; wait
+lvchange -an vg/a vg/small
+dmsetup create metadata --table "$metadata"
+dd if=/root/metadata of=/dev/mapper/metadata bs=1M oflag=direct
+dmsetup remove --retry metadata
+"""
+
+
+def test_a_pool_is_activated_after_a_crash_during_an_allocation(small: AttributesHost) -> None:
+    """Only thin_check 1.0 and newer, as on Debian 13, rejects this metadata. [P-REPAIR-3]"""
+    small.ctl("create a 8Mi --class growing")
+    small.shell("echo kept | dd of=/dev/vg/a conv=fsync")
+    small.shell(_METADATA_OF_A_CRASH)
+    # These commands do what a boot does.
+    print(small.shell("thin_check /root/metadata; vgchange -aay vg; rm /run/lvmd/vg.activated"))
+    small.restart()
+    small.until("head -c 4 /dev/vg/a | grep kept")

@@ -74,6 +74,8 @@ std::string LvmCommand::settings() const {
   // report would replace the error messages, and crashes the library in lvremove.
   settings += "log{report_command_log=0}";
   if (!notifies_dbus_) settings += "global{notify_dbus=0}";
+  if (frees_leaked_chunks_)
+    settings += R"(global{thin_check_options=["-q","--clear-needs-check-flag"]})";
   return settings + device_settings_;
 }
 
@@ -84,6 +86,11 @@ LvmCommand& LvmCommand::without_udev_sync() {
 
 LvmCommand& LvmCommand::without_dbus_notification() {
   notifies_dbus_ = false;
+  return *this;
+}
+
+LvmCommand& LvmCommand::freeing_leaked_chunks() {
+  frees_leaked_chunks_ = true;
   return *this;
 }
 

@@ -50,6 +50,11 @@ class LvmCommand {
   // Stops LVM from notifying lvmdbusd(8), which saves a blocking D-Bus call.
   LvmCommand& without_dbus_notification();
 
+  // Runs thin_check with the options that LVM's authors have chosen as the default. It then frees
+  // the chunks that a pool was allocating when the host crashed. Without them, thin_check 1.0
+  // takes these chunks for damage, and LVM does not activate the pool.
+  LvmCommand& freeing_leaked_chunks();
+
   // Leaves dmeventd's monitoring as it is. Only LvmProgram can do that for a single command.
   LvmCommand& without_dmeventd();
   [[nodiscard]] bool contacts_dmeventd() const { return contacts_dmeventd_; }
@@ -95,6 +100,7 @@ class LvmCommand {
   bool waits_for_udev_ = true;
   bool notifies_dbus_ = true;
   bool contacts_dmeventd_ = true;
+  bool frees_leaked_chunks_ = false;
   bool is_flushed_by_caller_ = false;
   // The index of the first option that wiped_by_caller() added.
   std::optional<std::size_t> wipe_options_;

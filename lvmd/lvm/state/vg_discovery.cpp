@@ -91,6 +91,7 @@ Result<ProgramOutput> VgDiscovery::run_lvmconfig(std::chrono::milliseconds limit
   if (value("archive") != "0") settings_.archive_dir = value("archive_dir");
   settings_.autoextend_percent =
       parse_number<unsigned>(value("thin_pool_autoextend_threshold")).value_or(100);
+  settings_.has_bare_thin_check = setting_in(printed->out, "thin_check_options") == R"(["-q"])";
   return printed;
 }
 

@@ -39,6 +39,8 @@ struct LvmSettings {
   // thin_pool_autoextend_threshold. LVM refuses to create a thin volume in a pool whose usage
   // exceeds this percentage. 100 turns the check off.
   unsigned autoextend_percent = 100;
+  // True if thin_check_options has only "-q", which is the default of Debian's LVM.
+  bool has_bare_thin_check = false;
 };
 
 // The devices that LVM may read at one moment, before the host's own filters apply.

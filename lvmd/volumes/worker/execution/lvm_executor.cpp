@@ -34,6 +34,7 @@ std::optional<std::string> write_problem(const std::filesystem::path& directory)
 
 lvm::LvmCommand LvmExecutor::restricted(lvm::LvmCommand command) const {
   if (const auto& access = group_.access()) command.only_devices(access->devices);
+  if (group_.settings().has_bare_thin_check) command.freeing_leaked_chunks();
   return command;
 }
 
