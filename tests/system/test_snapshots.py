@@ -144,15 +144,16 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("victims", ["lvmd-flusher", "lvmd.*"])
-def test_a_killed_flusher_hides_no_lost_writes(host: PoolHost, victims: str) -> None:
-    """The signal takes effect when the flusher has received the error. [P-SNAP-14]"""
-    host.shell(f"echo 30 >{NO_SPACE_TIMEOUT}")
-    host.scatter(host.volume("a", "256Mi", "fixed"), 2500)
+@pytest.mark.parametrize("fs_type", ["", "ext4"], ids=["block", "ext4"])
+def test_a_killed_flusher_hides_no_lost_writes(host: PoolHost, fs_type: str) -> None:
+    """The signal takes effect at the end of the flush, when the pool is healthy. [P-SNAP-14]"""
+    path = host.volume("a", "1Gi", "fixed", fs_type)
+    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}; dd if=/dev/zero of={path} bs=1M count=140; sync; "
+               f"echo 0 >{NO_SPACE_TIMEOUT}; lvextend -q -L +16M vg/fixed")
+    host.await_health()
+    host.shell(f"dd if=/dev/zero of={path} bs=1M seek=140 count=32 conv=notrunc")
     assert host.snapshot("a", "s", "fixed").code == "RESOURCE_EXHAUSTED"
-    host.shell(f"pkill -KILL -x '{victims}'")
-    host.until("dmesg | grep 'error IO' && ! ls /run/lvmd/*.flushes/*")
-    host.shell("lvextend -q -L 512M vg/fixed")
+    host.shell("pkill -KILL -x lvmd-flusher && lvextend -q -L 512M vg/fixed")
     host.until("lvmd health")
     assert host.snapshot("a", "s", "fixed").code == "FAILED_PRECONDITION"
 

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <linux/btrfs.h>
 #include <linux/fs.h>
 #include <poll.h>
 #include <sys/file.h>
@@ -63,14 +64,10 @@ class Flusher {
   // A flusher that is killed during its freeze keeps the lock until the freeze is complete.
   Status lock_record() {
     for (;;) {
-      const bool existed = ::access(path_.c_str(), F_OK) == 0;
       record_.reset(::open(path_.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
       if (!record_) return fail(Code::kInternal, "{}", errno_error(errno, path_.string()).message);
-      if (::flock(record_.get(), LOCK_EX | LOCK_NB) == 0 && is_same_file(record_.get(), path_)) {
-        // A killed flusher may have received the only report of a write error.
-        if (existed) static_cast<void>(devmapper::record_write_error_if_pool_fails(lv_));
+      if (::flock(record_.get(), LOCK_EX | LOCK_NB) == 0 && is_same_file(record_.get(), path_))
         return {};
-      }
       record_.reset();
       if (is_dismissed(kRecordInterval)) return fail(Code::kAborted, "another flush still runs");
     }
@@ -104,30 +101,33 @@ class Flusher {
   }
 
   // The writers continue meanwhile. This keeps the freeze short.
+  //
+  // The kernel reports a write error once, and a flusher that is killed while it waits in syncfs(2)
+  // or fsync(2) would take the report with it. So the flusher waits only in calls that leave the
+  // report alone, and asks for it when there is nothing to wait for.
   Status flush() {
     if (std::error_code error; std::filesystem::exists(devmapper::write_error_record(lv_), error))
       return fail(Code::kFailedPrecondition, "an earlier flush has failed");
     auto root = open_file_system(top_);
     if (!root) return fail(Code::kFailedPrecondition, "{}", root.error().message);
     root_ = std::move(*root);
-    if (root_) return sync_file_system();
-    // Only these two calls reach a file system in another mount namespace.
-    if (const std::string type = mounted_type(top_); type == "btrfs")
+    if (mounted_type(top_) != "btrfs") {
+      if (::ioctl(device_.get(), BLKFLSBUF, 0) != 0) return failed("flush the volume");
+    } else if (!root_) {
       ::sync();
-    else if (!type.empty() && ::ioctl(device_.get(), BLKFLSBUF, 0) != 0)
-      return failed("flush the file system");
-    // Unlike fsync(2), this sends no flush request, which a full pool fails without losing data.
-    constexpr unsigned kWriteAndWait =
-        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    return ::sync_file_range(device_.get(), 0, 0, kWriteAndWait) == 0 ? Status{} : write_error();
+    } else if (::ioctl(root_.get(), BTRFS_IOC_SYNC, 0) != 0) {
+      return write_error();
+    }
+    // This finds a file system that is read-only after an error, which syncfs(2) skips.
+    if (root_) return ::fsync(root_.get()) == 0 || errno == EINVAL ? Status{} : write_error();
+    // The range is beyond the end of any volume, but the result is that of the whole one.
+    constexpr off_t kBeyond = off_t{1} << 62U;
+    return ::sync_file_range(device_.get(), kBeyond, 1, SYNC_FILE_RANGE_WAIT_BEFORE) == 0
+               ? Status{}
+               : write_error();
   }
 
-  Status sync_file_system() {
-    if (::syncfs(root_.get()) != 0) return write_error();
-    // syncfs(2) skips a file system that the kernel has made read-only after an error.
-    return may_be_frozen() || ::fsync(root_.get()) == 0 || errno == EINVAL ? Status{}
-                                                                           : write_error();
-  }
+  Status check_file_system() { return ::syncfs(root_.get()) == 0 ? Status{} : write_error(); }
 
   [[nodiscard]] Status write_error() const {
     std::string text = std::generic_category().message(errno);
@@ -145,13 +145,13 @@ class Flusher {
       if (const Status suspended = control.suspend(top_); !suspended)
         return fail(Code::kInternal, "{}", suspended.error().message);
     } else if (::ioctl(root_.get(), FIFREEZE, 0) == 0) {
-      // The freeze does not report the errors of the data that it writes.
-      RETURN_IF_ERROR(sync_file_system());
+      RETURN_IF_ERROR(check_file_system());
     } else {
       // With EBUSY, somebody else has frozen it, such as a backup hook, and will also thaw it.
       const int error = errno;
       const Status frozen = error == EBUSY || error == EOPNOTSUPP ? Status{} : failed("freeze");
       RETURN_IF_ERROR(record_frozen(false));
+      RETURN_IF_ERROR(check_file_system());
       RETURN_IF_ERROR(frozen);
       if (error == EOPNOTSUPP) return FlushReport::kNeedsFreeze;
     }

@@ -38,11 +38,8 @@ Flushes::Flushes(std::filesystem::path records, LvmExecutor& executor, Monitor& 
   std::error_code error;
   for (std::filesystem::directory_iterator entry{records_, error};
        !error && entry != std::filesystem::directory_iterator{}; entry.increment(error))
-    if (const auto device = parse_number<dev_t>(entry->path().filename().string())) {
-      // The next flusher checks this too, but the pool may have grown by then.
-      static_cast<void>(devmapper::record_write_error_if_pool_fails(*device));
+    if (const auto device = parse_number<dev_t>(entry->path().filename().string()))
       thaws_[*device] = Clock::now();
-    }
 }
 
 Flushes::~Flushes() {
