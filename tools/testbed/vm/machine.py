@@ -84,7 +84,9 @@ class Machine:
 
     def _prepare_guest(self) -> None:
         for number in range(self._processors, hardware.PROCESSORS):
-            self.run(f"echo 0 >/sys/devices/system/cpu/cpu{number}/online", check=True)
+            # The kernel can return EBUSY while it boots.
+            self.run(f"until echo 0 >/sys/devices/system/cpu/cpu{number}/online; do sleep 1; done",
+                     check=True)
         if self._share:
             self.run("mount -o ro /dev/disk/by-id/virtio-share /mnt", check=True)
 
