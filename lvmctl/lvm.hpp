@@ -67,7 +67,7 @@ struct LvmView {
 // Returns the command line that runs `lvm ARGUMENTS` on the host's devices, without LVM's locks.
 [[nodiscard]] std::vector<std::string> lvm_query(std::vector<std::string> arguments);
 
-// The sparse file that `setup --loop` uses as a disk.
+// The sparse file that `setup --loop` uses as a disk. lvmd-loop.service attaches it.
 inline constexpr const char* kLoopFile = "/var/lib/lvmd/loop.img";
 
 // Returns a warning if the file system of kLoopFile has no room for the file's holes, or "".

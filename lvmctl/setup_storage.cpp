@@ -32,7 +32,6 @@ constexpr const char* kMetadataArea = "--metadatasize=16m";
 // What a PV needs before its first extent.
 constexpr std::uint64_t kDiskOverhead = 20 * kMiB;
 constexpr std::uint64_t kMinDiskBytes = 64 * kMiB;
-// lvmd-loop.service attaches this file.
 // lvcreate commits a pool as a small linear LV first. The tag shows that setup has made that LV.
 constexpr const char* kPoolTag = "lvmctl-setup";
 
