@@ -18,6 +18,8 @@ namespace {
 // By default, gRPC waits up to two minutes between two attempts to connect, even if lvmd was
 // restarted meanwhile.
 constexpr int kMaxReconnectMilliseconds = 1000;
+// Despite its name, gRPC's minimum backoff is the timeout of an attempt. A busy host needs seconds.
+constexpr int kConnectTimeoutMilliseconds = 10'000;
 // For GetLVList of a node with very many volumes.
 constexpr int kMaxMessageBytes = 64 << 20;
 
@@ -41,7 +43,7 @@ std::shared_ptr<grpc::Channel> open_channel(const std::string& socket_path) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxMessageBytes);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kMaxReconnectMilliseconds);
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, kConnectTimeoutMilliseconds);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kMaxReconnectMilliseconds);
   return grpc::CreateCustomChannel("unix:" + socket_path, grpc::InsecureChannelCredentials(),
                                    arguments);
