@@ -1,7 +1,9 @@
 #include <fmt/format.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 
+#include "lib/base/write_error_record.hpp"
 #include "lvmctl/usage.hpp"
 #include "lvmctl/volumes.hpp"
 
@@ -23,6 +25,7 @@ std::string state_of(const v1::VolumeStatus& volume, const Usage& usage) {
   if (volume.dev_major() == 0) return "inactive";
   if (usage.pool_state == "out_of_data_space") return "pool-full";
   if (!usage.pool_state.empty() && usage.pool_state != "ok") return "pool-error";
+  if (has_lost_writes(makedev(volume.dev_major(), volume.dev_minor()))) return "writes-lost";
   return volume.read_only() ? "read-only" : "writable";
 }
 

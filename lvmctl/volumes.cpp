@@ -1,6 +1,7 @@
 #include "lvmctl/volumes.hpp"
 
 #include <fmt/format.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -8,6 +9,7 @@
 #include "lib/api/names.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
+#include "lib/base/write_error_record.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmctl/features.hpp"
 #include "lvmctl/terminal.hpp"
@@ -293,6 +295,12 @@ Status unmount_volume(const Options& options) {
                 "volume {} is still mounted at {}, which is not below lvmd's mount-roots: stop the "
                 "pod that uses it, or run umount",
                 volume.name(), mounts.front().target);
+  if (!unmounted.targets().empty() &&
+      has_lost_writes(makedev(volume.status.dev_major(), volume.status.dev_minor())))
+    return fail(Code::kFailedPrecondition,
+                "volume {} is unmounted, but it has lost writes: make space in the pool or repair "
+                "the disk, and check its file system and its data",
+                volume.name());
   return report(daemon, options, volume.key(),
                 unmounted.targets().empty()
                     ? fmt::format("Volume {} is not mounted.", volume.name())

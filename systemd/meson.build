@@ -14,6 +14,14 @@ configure_file(
   install: true,
   install_dir: unit_dir,
 )
+configure_file(
+  input: 'lvmd-shutdown.service.in',
+  output: 'lvmd-shutdown.service',
+  configuration: {'libexecdir': libexecdir},
+  install: true,
+  install_dir: unit_dir,
+)
+install_data('flush-at-shutdown', install_dir: libexecdir, install_mode: 'rwxr-xr-x')
 install_data(
   'lvmd.socket',
   'lvmd-ro.socket',

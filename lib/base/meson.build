@@ -12,6 +12,7 @@ base = static_library(
   'run_program.cpp',
   'this_process.cpp',
   'utf8.cpp',
+  'write_error_record.cpp',
   cpp_args: get_option('tests') ? ['-DLVMD_FAILPOINTS'] : [],
   dependencies: base_deps,
   kwargs: module_options,

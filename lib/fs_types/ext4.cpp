@@ -1,7 +1,9 @@
 #include "lib/fs_types/ext4.hpp"
 
 #include <linux/ioctl.h>
+#include <linux/mount.h>
 #include <sys/ioctl.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -11,6 +13,7 @@
 #include <fstream>
 
 #include "lib/base/run_program.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lib/fs_types/sector.hpp"
 
@@ -36,6 +39,7 @@ constexpr std::uint32_t k64Bit = 0x80;
 constexpr std::uint32_t kCleanlyUnmounted = 0x1;
 constexpr std::uint32_t kErrorsRecorded = 0x2;
 constexpr std::uint32_t kHasJournal = 0x4;
+constexpr std::uint32_t kNeedsRecovery = 0x4;
 constexpr std::uint32_t kProject = 0x2000;
 constexpr std::uint32_t kMaxLogBlockSize = 6;
 
@@ -67,7 +71,6 @@ int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {
 // A freeze clears the flag "needs recovery".
 bool is_journal_clean(int fd) {
   constexpr Field<std::uint32_t, std::endian::little> kIncompatibleFeatures{kIncompatible};
-  constexpr std::uint64_t kNeedsRecovery = 0x4;
   const auto superblock = read_sector(fd, 2);
   return superblock && (kIncompatibleFeatures.in(*superblock) & kNeedsRecovery) == 0;
 }
@@ -77,7 +80,61 @@ Result<bool> needs_check(const Device& volume) {
   return requires_fsck(superblock);
 }
 
+bool needs_recovery(const Superblock& superblock) {
+  return (number_at(superblock, kIncompatible) & kNeedsRecovery) != 0;
+}
+
+bool is_journal_empty(const Device& volume) {
+  const std::array<std::string, 2> arguments{"-h", volume.path};
+  const auto dump = run_program("/sbin/dumpe2fs", arguments, std::chrono::minutes{1});
+  if (!dump) return false;
+  const std::string& text = dump->out;
+  const std::size_t start = text.find_first_of("0123456789", text.rfind("\nJournal start:"));
+  return start == std::string::npos || text[start] == '0';
+}
+
+// If an unmount cannot empty the journal, Linux 6.12 records an error, but clears needs_recovery.
+// The next mount would then discard the journal, with changes that fsync(2) has confirmed.
+Status keep_journal(const Device& volume) {
+  ASSIGN_OR_RETURN(auto superblock, read_superblock(volume));
+  if (!requires_fsck(superblock) || needs_recovery(superblock) ||
+      (number_at(superblock, kCompatible) & kHasJournal) == 0 || is_journal_empty(volume))
+    return {};
+  ASSIGN_OR_RETURN(const auto done, run_to_completion({"debugfs", "-w", "-n", "-R",
+                                                       "feature needs_recovery", volume.path}));
+  // debugfs exits with 0 after an error too.
+  ASSIGN_OR_RETURN(superblock, read_superblock(volume));
+  if (needs_recovery(superblock)) return {};
+  return fail(Code::kFailedPrecondition,
+              "a mount would discard the journal of volume {}, and debugfs cannot prevent that: "
+              "{}. Run e2fsck {} by hand",
+              volume.name, done.output, volume.path)
+      .because(reason::kFileSystemDamaged);
+}
+
+// e2fsck discards a journal that it cannot replay, as in a full pool. The kernel keeps it.
+Status replay_journal(const Device& volume) {
+  ASSIGN_OR_RETURN(const auto superblock, read_superblock(volume));
+  if (!needs_recovery(superblock)) return {};
+  const UniqueFd context{static_cast<int>(::syscall(SYS_fsopen, "ext4", FSOPEN_CLOEXEC))};
+  const auto configure = [&](fsconfig_command command, const char* key, const char* value) {
+    return ::syscall(SYS_fsconfig, context.get(), command, key, value, 0) == 0;
+  };
+  if (!context || !configure(FSCONFIG_SET_STRING, "source", volume.path.c_str()) ||
+      !configure(FSCONFIG_SET_STRING, "errors", "remount-ro") ||
+      !configure(FSCONFIG_SET_FLAG, "ro", nullptr))
+    return fail_errno(errno, "cannot replay the journal of " + volume.path);
+  if (configure(FSCONFIG_CMD_CREATE, nullptr, nullptr)) return {};
+  return fail(Code::kFailedPrecondition,
+              "the kernel cannot replay the journal of volume {}: make space in its pool or repair "
+              "the disk, and try again. Only if that does not help, run e2fsck {} by hand",
+              volume.name, volume.path)
+      .because(reason::kFileSystemDamaged);
+}
+
 Status check(const Device& volume) {
+  RETURN_IF_ERROR(keep_journal(volume));
+  RETURN_IF_ERROR(replay_journal(volume));
   // The exit code of e2fsck after it has repaired everything (e2fsck(8)).
   constexpr int kRepaired = 1;
   ASSIGN_OR_RETURN(const auto done, run_to_completion({"e2fsck", "-p", volume.path}));
@@ -90,8 +147,9 @@ Status check(const Device& volume) {
       .because(reason::kFileSystemDamaged);
 }
 
-// Without the feature `project`, the kernel refuses the mount option `prjquota`.
 Status enable_features(const Device& volume, std::span<const std::string> options) {
+  RETURN_IF_ERROR(keep_journal(volume));
+  // Without the feature `project`, the kernel refuses the mount option `prjquota`.
   if (std::ranges::count(options, "prjquota") == 0) return {};
   ASSIGN_OR_RETURN(const auto superblock, read_superblock(volume));
   if ((number_at(superblock, kReadOnlyCompatible) & kProject) != 0) return {};

@@ -41,7 +41,7 @@ sync
 _RESET = f"""
 rm -f /run/lvmd.failpoint; systemctl stop writer; systemctl reset-failed; pkill -xf 'sleep infinity'
 lvextend -qq -L +128M vg/fixed
-umount -q {MOUNTS}/*; losetup -D
+umount -q {MOUNTS}/*; umount -qA /dev/vg/a; losetup -D
 for device in /dev/mapper/*crypt; do dmsetup remove --retry $device; done
 until lvremove -qq -f -y vg; do ((SECONDS < 120)) || exit; pkill -x lvmd-eraser; done
 set -e

@@ -8,7 +8,7 @@ import pytest
 from tools.testbed.grpc_call import call
 
 from .csi_node import ok
-from .lvmctl_host import MIB, MOUNTS
+from .lvmctl_host import FAILED, MIB, MOUNTS
 from .pool_node import CLASSES, NO_SPACE_TIMEOUT, PoolHost
 from .pool_node import host, shared  # noqa: F401 (fixtures)
 
@@ -135,7 +135,7 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
     usage = call(host.machine, "lvmd.v1.MountService/GetUsage", {"name": "a", "device_class": "fixed"})
     assert "lost_writes" in [error["kind"] for error in usage.response["errors"]]
     if fs_type:
-        host.ctl("unmount a")
+        host.refuses("unmount a", FAILED, "lost writes")
         host.shell("udevadm settle")
         host.ctl("mount a")
     else:
@@ -148,7 +148,11 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
 def test_a_killed_flusher_hides_no_lost_writes(host: PoolHost, fs_type: str) -> None:
     """The signal takes effect at the end of the flush, when the pool is healthy. [P-SNAP-14]"""
     path = host.volume("a", "1Gi", "fixed", fs_type)
-    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}; dd if=/dev/zero of={path} bs=1M count=140; sync; "
+    if fs_type:
+        # This allocates the bitmaps and the extent tree. A lost write to those would abort ext4.
+        host.scatter(path, 16)
+        host.shell(f"sync; fallocate -l 200M {path}; sync")
+    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}; dd if=/dev/zero of={path} bs=1M count=140 conv=notrunc; sync; "
                f"echo 0 >{NO_SPACE_TIMEOUT}; lvextend -q -L +16M vg/fixed")
     host.await_health()
     host.shell(f"dd if=/dev/zero of={path} bs=1M seek=140 count=32 conv=notrunc")

@@ -1,21 +1,15 @@
 #include "lvmd/lvm/devmapper/write_errors.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <cerrno>
 
 #include "lib/base/files.hpp"
+#include "lib/base/write_error_record.hpp"
 #include "lvmd/lvm/devmapper/dm_control.hpp"
 
 namespace lvmd::devmapper {
-
-std::filesystem::path write_error_record(dev_t device) {
-  return "/run/lvmd/write-error." +
-         first_line(fmt::format("/sys/dev/block/{}:{}/dm/uuid", major(device), minor(device)));
-}
 
 Status record_write_error(dev_t device) {
   const std::filesystem::path path = write_error_record(device);

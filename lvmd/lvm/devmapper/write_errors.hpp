@@ -7,15 +7,11 @@
 
 #include <sys/types.h>
 
-#include <filesystem>
-
 #include "lib/base/result.hpp"
 
 namespace lvmd::devmapper {
 
-// Returns the path of the file in /run that exists while the volume has such an error.
-[[nodiscard]] std::filesystem::path write_error_record(dev_t device);
-
+// Creates the file of lib/base/write_error_record.hpp.
 [[nodiscard]] Status record_write_error(dev_t device);
 
 // Records an error if the thin volume is open, and its pool has begun to fail writes for lack of

@@ -43,8 +43,9 @@ Bytes thick_under_erasure(const VolumeGroup& group) {
 }  // namespace
 
 double metadata_threshold(const Autoextend& settings) {
-  // Empty metadata already occupies a tenth of a small metadata space.
-  return std::max(settings.threshold_percent, 25.0);
+  // Empty metadata already occupies a tenth of a small metadata space. From 75 % on, LVM may refuse
+  // new volumes.
+  return std::clamp(settings.threshold_percent, 25.0, 70.0);
 }
 
 PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target) {

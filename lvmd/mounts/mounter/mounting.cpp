@@ -84,10 +84,11 @@ class Mounting {
 
   Status check_content() const {
     // A read-only mount writes nothing, so that it can rescue the data of a damaged file system.
-    if (!request_.check || read_only_ || is_mounted()) return {};
-    RETURN_IF_ERROR(check_before_mount(volume_, fs_type_));
+    if (read_only_ || is_mounted()) return {};
+    if (request_.check) RETURN_IF_ERROR(check_before_mount(volume_, fs_type_));
     const fs_types::FsType* const type = fs_types::find(fs_type_);
     if (type == nullptr || type->enable_features == nullptr) return {};
+    if (!request_.check) return type->enable_features(volume_.device(), {});
     return type->enable_features(volume_.device(), request_.options.file_system);
   }
 

@@ -2,6 +2,8 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <linux/btrfs.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,9 +17,12 @@
 #include <vector>
 
 #include "lib/base/failpoint.hpp"
+#include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
 #include "lvmd/filesystem/paths/mount_rules.hpp"
+#include "lvmd/lvm/devmapper/dm_control.hpp"
+#include "lvmd/lvm/devmapper/write_errors.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
@@ -74,6 +79,8 @@ Failure busy(const ListedMount& below, const Numbers& numbers) {
 struct MountPointKind {
   bool is_file = false;
   bool is_removed = true;
+  // A pod's mount is a second one, so its unmount writes nothing.
+  bool is_flushed = true;
 };
 
 Result<Entry> open_entry(const filesystem::MountTarget& mount_target, const MountPointKind& kind) {
@@ -101,6 +108,28 @@ Result<bool> check_gone(const ListedMount& below) {
       .with(key::kTarget, below.target);
 }
 
+// umount(2) succeeds even if it cannot write the cached data [P-MOUNT-28].
+Status record_lost_writes(const filesystem::MountPoint& point, int mount) {
+  const auto volume = point.device ? volume_of(*point.device) : std::nullopt;
+  if (!volume) return {};
+  const UniqueFd root{::openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (root) {
+    // A kill during a long syncfs(2) would consume the error. These calls leave it alone.
+    const UniqueFd device{
+        ::open(fmt::format("/dev/dm-{}", point.device->minor).c_str(), O_RDONLY | O_CLOEXEC)};
+    if (::ioctl(root.get(), BTRFS_IOC_SYNC, 0) != 0) ::ioctl(device.get(), BLKFLSBUF, 0);
+    if (::syncfs(root.get()) == 0) return {};
+  } else if (errno != EIO) {
+    return fail_errno(errno, point.target);
+  }
+  log::error(fmt::format("volume {}/{} has lost writes: check its file system and its data",
+                         volume->volume_group, volume->volume));
+  ASSIGN_OR_RETURN(const auto control, devmapper::DmControl::open());
+  ASSIGN_OR_RETURN(const auto lv,
+                   control.number_of(model::dm_device_name(volume->volume_group, volume->volume)));
+  return lv ? devmapper::record_write_error(*lv) : Status{};
+}
+
 // Returns false if the mount no longer existed.
 Result<bool> unmount_one(const ListedMount& below, const filesystem::MountTarget& mount_target,
                          const MountPointKind& kind) {
@@ -108,6 +137,9 @@ Result<bool> unmount_one(const ListedMount& below, const filesystem::MountTarget
   if (!entry && entry.error().code == Code::kNotFound) return check_gone(below);
   RETURN_IF_ERROR(entry);
   const Numbers numbers = numbers_of(entry->fd.get());
+  if (kind.is_flushed)
+    if (const Status checked = record_lost_writes(below.point, entry->fd.get()); !checked)
+      log::warning("cannot check for lost writes: " + checked.error().message);
   // An open descriptor would keep the mount busy, so umount2 gets a path through the parent.
   entry->fd.reset();
   const std::string path = fmt::format("/proc/self/fd/{}/{}", entry->parent.get(), entry->name);
@@ -219,8 +251,9 @@ Result<internal::Mounts> unmount(const internal::UnmountVolume& job,
 Result<internal::Mounts> unmount(const filesystem::KubeletTarget& target,
                                  const filesystem::KubeletRoot& kubelet) {
   const bool is_device = target.kind == filesystem::TargetKind::kPodDevice;
-  const MountPointKind kind{.is_file = is_device,
-                            .is_removed = filesystem::is_created_by_driver(target.kind)};
+  const bool is_of_pod = filesystem::is_created_by_driver(target.kind);
+  const MountPointKind kind{
+      .is_file = is_device, .is_removed = is_of_pod, .is_flushed = !is_of_pod};
   const filesystem::MountTarget mount_target = mount_target_of(target, kubelet);
   const std::string path = path_of(mount_target);
   ASSIGN_OR_RETURN(const auto found, mounts_below_roots(filesystem::target_directories(kubelet)));

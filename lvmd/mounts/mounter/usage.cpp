@@ -12,9 +12,9 @@
 #include "lib/base/failpoint.hpp"
 #include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
+#include "lib/base/write_error_record.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/ipc/kubelet.hpp"
-#include "lvmd/lvm/devmapper/write_errors.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
@@ -119,8 +119,7 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
   usage.set_read_only(volume.read_only);
   const dev_t lv =
       filesystem::to_dev_t({.major = job.device().major(), .minor = job.device().minor()});
-  if (std::error_code ignored; exists(devmapper::write_error_record(lv), ignored))
-    add_error(usage, "lost_writes", 1);
+  if (has_lost_writes(lv)) add_error(usage, "lost_writes", 1);
   if (published) {
     ASSIGN_OR_RETURN(const auto is_there, is_published_at(volume, *published));
     if (!is_there) return not_mounted(volume, target);

@@ -13,11 +13,13 @@
 #include "lib/base/clock.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
+#include "lib/base/write_error_record.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/health.hpp"
+#include "lvmd/model/names.hpp"
 
 namespace lvmd::volumes {
 namespace {
@@ -46,7 +48,25 @@ std::vector<std::string> pools_of(const model::VolumeGroup& group,
   return pools;
 }
 
-// The eighth character of lv_attr is 'z' for a pool that zeroes new chunks, see lvs(8).
+// LVM creates no thin volume once less than 4 MiB and less than a quarter of the metadata are free.
+bool lacks_metadata_space(const model::VolumeGroup& group, const model::LogicalVolume& pool) {
+  const model::LogicalVolume* const metadata = group.find(pool.name + "_tmeta");
+  if (metadata == nullptr || !pool.usage) return false;
+  const double free = 1 - (pool.usage->metadata_percent / 100);
+  return free <= 0.25 && free * static_cast<double>(metadata->size.value) <= 4 << 20;
+}
+
+std::string lost_writes_warning(const model::VolumeGroup& group) {
+  std::vector<std::string> names;
+  for (const model::LogicalVolume& lv : group.logical_volumes)
+    if (lv.is_active() && has_lost_writes(model::dm_device_uuid(group.id, lv.id)))
+      names.push_back(lv.name);
+  if (names.empty()) return {};
+  return fmt::format(
+      "volume group {} has volumes that have lost writes: {}; make space in the pool or repair the "
+      "disk, restart their pods or mount them again, and check their data",
+      group.name, list(names));
+}
 }  // namespace
 
 std::vector<std::string> unmonitored_pools(const model::VolumeGroup& group,
@@ -79,6 +99,14 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
         {.subject = fmt::format("data space of {}", pool),
          .text = fmt::format("thin pool {0}/{1} is out of data space: extend it (lvextend "
                              "--size +1G {0}/{1}), or remove volumes",
+                             group.name, pool)});
+  for (const std::string& pool : pools_of(group, catalog, [&](const model::LogicalVolume& each) {
+         return lacks_metadata_space(group, each);
+       }))
+    warnings.push_back(
+        {.subject = fmt::format("metadata space of {}", pool),
+         .text = fmt::format("the metadata of thin pool {0}/{1} is too full for new volumes and "
+                             "snapshots: extend it (lvextend --poolmetadatasize +64M {0}/{1})",
                              group.name, pool)});
   for (const model::ThinPoolTarget* pool : model::autoextended_pools(catalog, group.name))
     if (std::string obstacle = model::next_extension(group, *pool).obstacle; !obstacle.empty())
@@ -295,6 +323,8 @@ std::string HealthTracker::warnings_of(const Service& service) const {
   if (!warning.empty())
     warning = fmt::format("volume group {} has {}", service.volume_group, warning);
   for (const GroupWarning& known : service.warnings) append(warning, known.text);
+  if (const auto group = read_model_.group(service.volume_group))
+    append(warning, lost_writes_warning(**group));
   if (mount_warning_) append(warning, mount_warning_(service.volume_group));
   // gRPC metadata is small, so report only the first failure. The log has all of them.
   if (const auto failures = processes_.worker_warnings(service.volume_group); !failures.empty()) {

@@ -163,7 +163,18 @@ class Machine:
         while machine.execute("query-status")["status"] == "paused":
             time.sleep(0.05)
         machine.execute("cont")
-        self._agent = Agent(machine.agent)
+        self._await_boot()
+
+    def reboot(self) -> None:
+        """Shuts the machine down cleanly, and returns when it has booted again."""
+        self._running()[1].execute("set-action", reboot="reset")
+        # The delay lets the agent respond.
+        self.run("systemd-run -q --on-active=3 --timer-property=AccuracySec=1 systemctl reboot",
+                 check=True)
+        self._await_boot()
+
+    def _await_boot(self) -> None:
+        self._agent = Agent(self._running()[1].agent)
         self._agent.wait_for_start(BOOT_SECONDS)
         self._agent.sync(RESTORE_SECONDS)
         self._prepare_guest()

@@ -1,6 +1,7 @@
 #include "lvmd/volumes/worker/monitoring/throttle.hpp"
 
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -14,6 +15,9 @@ namespace lvmd::volumes::worker {
 namespace {
 
 dev_t dev_t_of(const model::DeviceState& device) { return makedev(device.major, device.minor); }
+
+// systemd/flush-at-shutdown creates the file [P-GROW-5].
+bool is_host_stopping() { return ::access("/run/lvmd-shutdown/stopping", F_OK) == 0; }
 
 bool is_lifted(const model::DeviceState& device) {
   const auto lock = cgroup::lock_unless_lifted(std::array{dev_t_of(device)});
@@ -54,17 +58,17 @@ Status Throttle::enforce() {
 
 Status Throttle::enforce(cgroup::IoMax& files, const std::string& id, Limited& volume) const {
   ASSIGN_OR_RETURN(const auto mapping, mapping_of(volume));
+  const IoLimits limits = is_host_stopping() ? IoLimits{} : volume.limits;
   // With limits on both devices, a request would wait twice.
-  const IoLimits of_lv = mapping ? IoLimits{} : volume.limits;
-  if (files.has(volume.device, of_lv) && (!mapping || files.has(*mapping, volume.limits)))
-    return {};
+  const IoLimits of_lv = mapping ? IoLimits{} : limits;
+  if (files.has(volume.device, of_lv) && (!mapping || files.has(*mapping, limits))) return {};
   // The number may belong to another device by now.
   ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group_id_, id));
   volume.device = device.value_or(model::DeviceState{});
   if (!device || !device->live_table) return {};
   const std::array numbers{dev_t_of(*device), dev_t_of(mapping.value_or(*device))};
   ASSIGN_OR_RETURN(const auto lock, cgroup::lock_unless_lifted(numbers));
-  if (mapping) RETURN_IF_ERROR(files.set(*mapping, lock ? volume.limits : IoLimits{}));
+  if (mapping) RETURN_IF_ERROR(files.set(*mapping, lock ? limits : IoLimits{}));
   return files.set(*device, lock ? of_lv : IoLimits{});
 }
 
