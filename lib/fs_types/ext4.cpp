@@ -68,11 +68,13 @@ int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {
   return ::ioctl(mounted.directory, kResizeRequest, &blocks) == 0 ? 0 : errno;
 }
 
-// A freeze clears the flag "needs recovery".
+// A freeze clears the flag "needs recovery". After an error, it proves nothing: see keep_journal().
 bool is_journal_clean(int fd) {
   constexpr Field<std::uint32_t, std::endian::little> kIncompatibleFeatures{kIncompatible};
+  constexpr Field<std::uint16_t, std::endian::little> kStateFlags{kState};
   const auto superblock = read_sector(fd, 2);
-  return superblock && (kIncompatibleFeatures.in(*superblock) & kNeedsRecovery) == 0;
+  return superblock && (kIncompatibleFeatures.in(*superblock) & kNeedsRecovery) == 0 &&
+         (kStateFlags.in(*superblock) & kErrorsRecorded) == 0;
 }
 
 Result<bool> needs_check(const Device& volume) {

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from .csi_node import ok
-from .lvmctl_host import FAILED
+from .lvmctl_host import FAILED, REPOSITORIES, repository
 from .pool_node import CLASSES, NO_SPACE_TIMEOUT, PoolHost
 from .pool_node import host, shared  # noqa: F401 (fixtures)
 
@@ -34,27 +34,63 @@ def test_an_unmount_reports_lost_writes(host: PoolHost, fs_type: str, options: s
     assert "lost writes" not in host.ctl("status").out
 
 
-@pytest.mark.parametrize("flag, stages", [("needs_recovery", True), ("-needs_recovery", True),
-                                          ("-needs_recovery", False)])
-def test_the_journal_of_an_ext4_outlasts_a_full_pool(host: PoolHost, flag: str, stages: bool) -> None:
-    """The new directories are only in the journal, and need new chunks. An unmount in a full pool
-    leaves either flag, depending on the kernel. [P-MOUNT-29]"""
-    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}; systemctl stop lvmd; systemctl start lvmd-csi.socket")
-    host.reconfigure(CLASSES + "csi: {}\n")
-    path = host.volume("a", "1Gi", "fixed", "ext4")
+def fill_beside_a_journal(host: PoolHost) -> None:
+    """The new directories of the volume `a` are only in its journal, and need new chunks."""
+    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}")
+    path = host.volume("a", "256Mi", "fixed", "ext4")
     host.ctl("create filler 1Gi --class fixed")
     host.shell(f"mkdir {path}{{1..200}}; echo kept >{path}200/data; sync {path}200/data; "
-               "dd if=/dev/zero of=/dev/vg/filler bs=1M count=200 oflag=direct; umount /dev/vg/a; "
-               f"printf 'ssv state 3\\nfeature {flag}\\n' | debugfs -w -n -f - /dev/vg/a")
-    if stages:
-        assert host.stage("a", None).code == "FAILED_PRECONDITION"
-    host.ctl("remove filler --yes")
-    host.until("! lvs vg | grep e7a5ed00 && lvmctl status")
-    if stages:
-        ok(host.stage("a", None))
-    else:
-        host.ctl("mount a")
-    assert host.shell("cat $(findmnt -nfo TARGET /dev/vg/a)/file200/data") == "kept"
+               "! dd if=/dev/zero of=/dev/vg/filler bs=1M count=200 oflag=direct")
+
+
+def unmount_with(host: PoolHost, flag: str) -> None:
+    """An unmount in a full pool sets or clears needs_recovery, depending on the kernel."""
+    host.shell(f"umount /dev/vg/a; printf 'ssv state 3\\nfeature {flag}\\n' | debugfs -w -n -f - /dev/vg/a")
+
+
+def relieve(host: PoolHost) -> None:
+    host.shell("lvextend -q -L 1G vg/fixed")
+    host.until("lvmctl status")
+
+
+def assert_journal_kept(host: PoolHost, name: str = "a") -> None:
+    assert host.shell(f"cat $(findmnt -nfo TARGET /dev/vg/{name})/file200/data") == "kept"
+
+
+@pytest.mark.parametrize("flag", ["needs_recovery", "-needs_recovery"])
+def test_staging_in_a_full_pool_keeps_the_journal(host: PoolHost, flag: str) -> None:
+    """[P-MOUNT-29]"""
+    host.shell("systemctl stop lvmd; systemctl start lvmd-csi.socket")
+    host.reconfigure(CLASSES + "csi: {}\n")
+    fill_beside_a_journal(host)
+    unmount_with(host, flag)
+    assert host.stage("a", None).code == "FAILED_PRECONDITION"
+    relieve(host)
+    ok(host.stage("a", None))
+    assert_journal_kept(host)
+
+
+def test_a_backup_and_a_mount_keep_a_journal_without_its_flag(host: PoolHost) -> None:
+    """[P-MOUNT-29, P-XFER-26]"""
+    host.shell(f"mkdir -p {REPOSITORIES}")
+    host.reconfigure(CLASSES + f"transfers: {{local-roots: [{REPOSITORIES}]}}\n")
+    fill_beside_a_journal(host)
+    unmount_with(host, "-needs_recovery")
+    relieve(host)
+    backup = host.ctl(f"backup a -o name {repository('journal')}").out.strip()
+    host.ctl(f"restore {backup} b --class fixed {repository('journal')}")
+    for name in "ab":
+        host.ctl(f"mount {name}")
+        assert_journal_kept(host, name)
+
+
+def test_an_unmount_keeps_the_journal_for_a_mount_by_hand(host: PoolHost) -> None:
+    """Only the kernel of Debian 13 clears the flag. [P-MOUNT-29]"""
+    fill_beside_a_journal(host)
+    host.run("lvmctl unmount a")
+    relieve(host)
+    host.shell("! findmnt /dev/vg/a && mount /dev/vg/a /media")
+    assert_journal_kept(host)
 
 
 def test_lvmctl_waits_for_a_busy_server(host: PoolHost) -> None:
@@ -79,13 +115,15 @@ def test_metadata_grows_or_is_reported_before_lvm_refuses_volumes(host: PoolHost
 def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
     """One volume is throttled, and a service writes the other one while it stops. This case comes
     last, because the reboot resets the settings of the host. [P-GROW-5]"""
-    host.reconfigure(CLASSES.replace("limited.slice", "system.slice"))
+    host.reconfigure(CLASSES.replace("limited.slice", "kubepods.slice"))
     host.shell(f"systemctl enable -q lvmd.service; echo 30 >{NO_SPACE_TIMEOUT}")
     path = host.volume("a", "512Mi", "growing", "ext4")
     device = host.volume("b", "256Mi", "growing")
     host.shell(f"fallocate -l 100M {path}; sync")
-    host.scatter(path, 1500)
+    host.shell("systemd-run -q --slice=kubepods -p IOAccounting=yes sleep infinity")
     host.ctl("limit a --write-bytes-per-second 4Ki")
+    host.shell("grep wbps=4096 /sys/fs/cgroup/kubepods.slice/io.max && "
+               f"systemd-run -q --wait --slice=kubepods python3 /root/scatter.py write {path} 1500")
     host.shell("systemd-run -q -p 'ExecStop=/bin/sleep 20' "
                f"-p 'ExecStop=/usr/bin/python3 /root/scatter.py write {device} 2500' sleep infinity")
     host.machine.reboot()

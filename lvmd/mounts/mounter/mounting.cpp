@@ -15,6 +15,7 @@
 
 #include "lib/base/failpoint.hpp"
 #include "lib/base/files.hpp"
+#include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/mount_table/mount_arguments.hpp"
@@ -83,11 +84,19 @@ class Mounting {
   }
 
   Status check_content() const {
-    // A read-only mount writes nothing, so that it can rescue the data of a damaged file system.
-    if (read_only_ || is_mounted()) return {};
-    if (request_.check) RETURN_IF_ERROR(check_before_mount(volume_, fs_type_));
     const fs_types::FsType* const type = fs_types::find(fs_type_);
-    if (type == nullptr || type->enable_features == nullptr) return {};
+    if (type == nullptr || is_mounted()) return {};
+    // A read-only mount writes nothing, so that it can rescue the data of a damaged file system.
+    if (read_only_) {
+      if (!type->is_journal_clean(volume_.fd.get()))
+        log::warning(
+            fmt::format("a read-only mount of volume {} does not show the changes in its "
+                        "journal: to see them, mount the volume or a clone writable",
+                        volume_.name));
+      return {};
+    }
+    if (request_.check) RETURN_IF_ERROR(check_before_mount(volume_, fs_type_));
+    if (type->enable_features == nullptr) return {};
     if (!request_.check) return type->enable_features(volume_.device(), {});
     return type->enable_features(volume_.device(), request_.options.file_system);
   }

@@ -19,6 +19,7 @@
 #include "lib/base/failpoint.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
+#include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
 #include "lvmd/filesystem/paths/mount_rules.hpp"
 #include "lvmd/lvm/devmapper/dm_control.hpp"
@@ -130,6 +131,22 @@ Status record_lost_writes(const filesystem::MountPoint& point, int mount) {
   return lv ? devmapper::record_write_error(*lv) : Status{};
 }
 
+// The next mount may not be lvmd's, so this repairs what a failed unmount has left [P-MOUNT-29].
+Status prepare_next_mount(const filesystem::MountPoint& point) {
+  const fs_types::FsType* const type = fs_types::find(point.fs_type);
+  if (type == nullptr || type->needs_check == nullptr || type->enable_features == nullptr ||
+      point.read_only || !point.device || !volume_of(*point.device))
+    return {};
+  const std::string path = fmt::format("/dev/dm-{}", point.device->minor);
+  const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  if (!fd) return fail_errno(errno, path);
+  const fs_types::Device device{.fd = fd.get(), .path = path, .name = path, .uuid = {}};
+  if (!type->needs_check(device).value_or(false)) return {};
+  RETURN_IF_ERROR(lock(fd.get(), path));
+  const bool is_mounted = !UniqueFd{::open(path.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)};
+  return is_mounted ? Status{} : type->enable_features(device, {});
+}
+
 // Returns false if the mount no longer existed.
 Result<bool> unmount_one(const ListedMount& below, const filesystem::MountTarget& mount_target,
                          const MountPointKind& kind) {
@@ -149,6 +166,9 @@ Result<bool> unmount_one(const ListedMount& below, const filesystem::MountTarget
   if (!unmounted && errno != EINVAL && errno != ENOENT)
     return fail_errno(errno, fmt::format("unmount {}", below.target));
   failpoint("mounter.gone");
+  if (unmounted && kind.is_flushed)
+    if (const Status prepared = prepare_next_mount(below.point); !prepared)
+      log::warning(prepared.error().message);
   remove(*entry, kind);
   return unmounted ? true : check_gone(below);
 }
