@@ -109,7 +109,7 @@ Status keep_journal(const Device& volume) {
   if (needs_recovery(superblock)) return {};
   return fail(Code::kFailedPrecondition,
               "a mount would discard the journal of volume {}, and debugfs cannot prevent that: "
-              "{}. Run e2fsck {} by hand",
+              "{}. Make sure that its pool has space, and only then run e2fsck {} by hand",
               volume.name, done.output, volume.path)
       .because(reason::kFileSystemDamaged);
 }
