@@ -105,7 +105,9 @@ PoolHealth kernel_health(const ThinPoolState& pool) {
   if (pool.failed) return PoolHealth::kFailed;
   if (pool.needs_check) return PoolHealth::kNeedsCheck;
   if (pool.read_only) return PoolHealth::kReadOnly;
-  return pool.out_of_data_space ? PoolHealth::kOutOfDataSpace : PoolHealth::kOk;
+  // The kernel sets its flag only when a write finds no chunk, and forgets it at a deactivation.
+  const bool is_full = pool.out_of_data_space || (pool.usage && pool.usage->data_percent >= 100);
+  return is_full ? PoolHealth::kOutOfDataSpace : PoolHealth::kOk;
 }
 
 std::string_view to_string(PoolHealth health) {
