@@ -109,7 +109,8 @@ def test_a_backup_is_restored_here_and_on_a_new_host() -> None:
 
 def test_a_full_pool_is_recovered(host: Host) -> None:
     host.shell('lvmctl setup --disk "$DISK" --pool-size 256Mi\n'
-               + documents.block("lvmctl-create") + "sync")
+               "sed -i '/autoextend:/a\\        max-size: 256Mi' /etc/topolvm/lvmd.yaml\n"
+               "systemctl restart lvmd\n" + documents.block("lvmctl-create") + "sync")
     fill = "dd if=/dev/zero of=/run/lvmd/mounts/data/large bs=4M count=80 oflag=direct conv=fsync"
     assert host.vm.run(fill, timeout=_SLOW_SECONDS).exit_code != 0
     is_full = "grep -q 'out of data space' <<<$(lvmd health)"
