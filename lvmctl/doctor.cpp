@@ -278,6 +278,20 @@ std::string check_kubelet(Report& report, const HostConfig& config) {
   return "its directory is " + csi.kubelet_root;
 }
 
+void check_volume(Report& report, const v1::VolumeStatus& volume) {
+  const std::string& name = volume.name();
+  if (is_temporary(volume))
+    report.warn(name + " is a temporary snapshot of `lvmctl backup`",
+                fmt::format("unless that command still runs, run `lvmctl remove {}`", name));
+  if (!volume.thin_pool().empty() && is_ext4_in_fstab(volume))
+    report.warn(
+        fmt::format("/etc/fstab mounts the thin volume {} without lvmd, so a boot after a "
+                    "full pool can discard the journal of an ext4",
+                    name),
+        "write `/dev/VG/NAME PATH lvmd nofail,x-systemd.after=lvmd.service 0 0`, and no UUID or "
+        "label, which a volume shares with its snapshots");
+}
+
 std::string check_daemon(Report& report, const Options& options) {
   const std::string migrate = "stop it when you switch, as the migration guide describes";
   if (is_service_foreign()) {
@@ -314,11 +328,7 @@ std::string check_daemon(Report& report, const Options& options) {
     else if (!each.message().empty())
       report.warn(each.message(), "");
   for (const v1::VolumeGroupStatus& each : node->volume_groups())
-    for (const v1::VolumeStatus& volume : each.volumes())
-      if (is_temporary(volume))
-        report.warn(
-            fmt::format("{} is a temporary snapshot of `lvmctl backup`", volume.name()),
-            fmt::format("unless that command still runs, run `lvmctl remove {}`", volume.name()));
+    for (const v1::VolumeStatus& volume : each.volumes()) check_volume(report, volume);
   if (const std::string users = describe_feature_users(*node); !users.empty())
     report.inform("these volumes prevent a downgrade or a return to TopoLVM: " + users);
   return fmt::format("version {} is running and healthy", node->version());

@@ -48,3 +48,4 @@ install_data(
   ],
   install_dir: datadir,
 )
+install_data('mount.lvmd', install_dir: get_option('sbindir'), install_mode: 'rwxr-xr-x')

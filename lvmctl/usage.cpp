@@ -82,6 +82,26 @@ Result<std::vector<Mount>> mounts_of(const v1::VolumeStatus& volume) {
   return mounts_in(mounts, volume);
 }
 
+bool is_ext4_in_fstab(const v1::VolumeStatus& volume) {
+  const UniqueC<libmnt_table, &mnt_unref_table> fstab{::mnt_new_table_from_file("/etc/fstab")};
+  const UniqueC<libmnt_iter, &mnt_free_iter> next{::mnt_new_iter(MNT_ITER_FORWARD)};
+  for (libmnt_fs* fs = nullptr; ::mnt_table_next_fs(fstab.get(), next.get(), &fs) == 0;) {
+    if (::mnt_fs_match_fstype(fs, "ext3,ext4,auto") == 0) continue;
+    const char* tag = nullptr;
+    const char* value = nullptr;
+    // udev's links, because libblkid would search the volumes of tenants for an unknown tag.
+    const std::string path =
+        ::mnt_fs_get_tag(fs, &tag, &value) != 0
+            ? ::mnt_fs_get_source(fs)
+            : fmt::format("/dev/disk/by-{}/{}", std::string_view{tag} == "UUID" ? "uuid" : "label",
+                          value);
+    if (struct stat status{}; ::stat(path.c_str(), &status) == 0 && S_ISBLK(status.st_mode) &&
+                              status.st_rdev == makedev(volume.dev_major(), volume.dev_minor()))
+      return true;
+  }
+  return false;
+}
+
 Usage usage_of(const v1::VolumeGroupStatus& group, const v1::VolumeStatus& volume,
                const Mounts& mounts) {
   Usage usage;

@@ -28,6 +28,9 @@ using Mounts = std::map<dev_t, std::vector<Mount>>;
 // Reads the mount table, and returns the mounts of one volume.
 [[nodiscard]] Result<std::vector<Mount>> mounts_of(const v1::VolumeStatus& volume);
 
+// True if /etc/fstab has an entry that can mount the active volume's device as ext4.
+[[nodiscard]] bool is_ext4_in_fstab(const v1::VolumeStatus& volume);
+
 struct Usage {
   std::vector<Mount> mounts;
   // The used bytes of the file system. Unset unless this user can reach a mount of it.

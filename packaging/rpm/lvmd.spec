@@ -55,6 +55,7 @@ if [ $1 = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || tru
 %dir /etc/topolvm
 /usr/bin/lvmctl
 /usr/sbin/lvmd
+/usr/sbin/mount.lvmd
 /usr/lib/lvmd
 /usr/lib/dracut/dracut.conf.d/*
 /usr/lib/systemd/system/*

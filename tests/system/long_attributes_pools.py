@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from .csi_node import ok
@@ -93,6 +95,32 @@ def test_an_unmount_keeps_the_journal_for_a_mount_by_hand(host: PoolHost) -> Non
     assert_journal_kept(host)
 
 
+def test_a_full_pool_is_still_full_after_its_activation(host: PoolHost) -> None:
+    """[P-POOL-2]"""
+    host.ctl("create filler 1Gi --class fixed")
+    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}; dd if=/dev/zero of=/dev/vg/filler bs=1M count=200 oflag=direct; "
+               "systemctl stop lvmd; udevadm settle; vgchange -an vg && vgchange -ay vg && systemctl start lvmd")
+    host.await_health()
+    assert " rw " in host.shell("dmsetup status vg-fixed-tpool")
+    assert "out of data space" in host.ctl("status", FAILED).out
+    host.refuses("snapshot filler s", FAILED, "out of data space")
+    host.ctl("remove filler --yes")
+    host.until("lvmctl status")
+
+
+def test_the_mount_helper_leaves_only_the_requested_mount(host: PoolHost) -> None:
+    host.volume("a", "64Mi", "fixed", "ext4", "--encrypted")
+    host.ctl("unmount a")
+    for option in ("nosuid", "noexec", "sync", "ro"):
+        for again in ("", "remount,"):
+            host.shell(f"mount -t lvmd -o {again}key-file=/root/key,{option} /dev/vg/a /media")
+            [mount] = host.shell("grep lvmdcrypt /proc/mounts").splitlines()
+            assert {option, "nosuid", "nodev"} <= set(mount.split()[3].split(","))
+        host.shell("umount /media")
+    host.ctl("unmount a")
+    host.shell("! dmsetup ls | grep lvmdcrypt && ! ls /run/lvmd/mounts | grep fstab")
+
+
 def test_lvmctl_waits_for_a_busy_server(host: PoolHost) -> None:
     host.shell("server=$(pgrep -x lvmd-server); kill -STOP $server; (sleep 4; kill -CONT $server) & "
                "lvmctl list")
@@ -113,8 +141,8 @@ def test_metadata_grows_or_is_reported_before_lvm_refuses_volumes(host: PoolHost
 
 
 def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
-    """One volume is throttled, and a service writes the other one while it stops. This case comes
-    last, because the reboot resets the settings of the host. [P-GROW-5]"""
+    """One volume is throttled, and a service writes the other one while it stops. The cases with
+    a reboot come last, because it resets the settings of the host. [P-GROW-5]"""
     host.reconfigure(CLASSES.replace("limited.slice", "kubepods.slice"))
     host.shell(f"systemctl enable -q lvmd.service; echo 30 >{NO_SPACE_TIMEOUT}")
     path = host.volume("a", "512Mi", "growing", "ext4")
@@ -130,3 +158,19 @@ def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
     host.await_health()
     host.ctl("limit a --write-bytes-per-second unlimited")
     assert (host.missing(host.open("a", "ext4"), 1500), host.missing(device, 2500)) == (0, 0)
+
+
+def test_a_permanent_mount_keeps_its_journal_over_a_reboot_in_a_full_pool(host: PoolHost) -> None:
+    """[P-MOUNT-29]"""
+    fill_beside_a_journal(host)
+    host.shell("systemctl enable -q lvmd.service; echo /dev/vg/a /srv/a ext4 nofail 0 2 >>/etc/fstab")
+    entry = re.findall("`/dev/VG/NAME PATH (.*) 0 0`", host.ctl("doctor", FAILED).out)[0]
+    host.shell(f"sed -i '$c/dev/vg/a /srv/a {entry},x-systemd.device-timeout=600' /etc/fstab; "
+               "sync /etc /etc/fstab; "
+               "echo options dm_thin_pool no_space_timeout=2 >/etc/modprobe.d/thin.conf; umount /dev/vg/a")
+    host.machine.reboot()
+    host.until("systemctl is-failed /srv/a")
+    relieve(host)
+    host.shell("systemctl start /srv/a && grep kept /srv/a/file200/data && umount /srv/a")
+    host.ctl("unmount a")
+    host.shell("systemctl start /srv/a && grep kept /srv/a/file200/data")

@@ -150,9 +150,12 @@ def test_a_loop_file_has_room_in_both_classes_and_survives_a_reboot(host: Host) 
     host.refuses("setup --yes --loop 20Gi", FAILED, "another size")
     host.refuses("setup --yes --disk /dev/vdb", FAILED, "trial")
     host.shell("echo /dev/lvmd/kept /srv/kept ext4 x-systemd.device-timeout=600 0 2 >>/etc/fstab"
-               " && sync")
+               " && echo /dev/lvmd/two /srv/two lvmd nofail,x-systemd.after=lvmd.service,"
+               "x-systemd.device-timeout=600 0 0 >>/etc/fstab"
+               " && lvmctl mount two --format ext4 && sync")
     host.machine.cut_power()
     host.until("lvmctl status && [ $(lvmctl list | grep -c writable) = 3 ]")
+    host.until("findmnt /dev/lvmd/two /srv/two")
     host.refuses("resize kept 100Mi", FAILED, "resize2fs /dev/lvmd/kept")
     host.shell("umount /srv/kept")
     assert host.checksum("kept") == checksum
