@@ -116,6 +116,7 @@ def test_the_mount_helper_leaves_only_the_requested_mount(host: PoolHost) -> Non
             host.shell(f"mount -t lvmd -o {again}key-file=/root/key,{option} /dev/vg/a /media")
             [mount] = host.shell("grep lvmdcrypt /proc/mounts").splitlines()
             assert {option, "nosuid", "nodev"} <= set(mount.split()[3].split(","))
+            assert "norecovery" not in mount
         host.shell("umount /media")
     host.ctl("unmount a")
     host.shell("! dmsetup ls | grep lvmdcrypt && ! ls /run/lvmd/mounts | grep fstab")
