@@ -11,6 +11,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import time
 import traceback
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Iterator
@@ -25,6 +26,16 @@ from .results import Case
 
 _REPORT_IN_VM = "/run/catch2-report.xml"
 _KILLED = 124
+_RUN_IN_VM = "/run/catch2"
+_STALLED_SECONDS = 600
+_HANG_STATE = f"""
+grep -ao '<\\(TestCase\\|Section\\) name="[^"]*"' {_REPORT_IN_VM} | tail -n 3
+ps -N --ppid 2 -o pid,ppid,stat,etime,wchan:24,args --width 200
+for task in $(ps -eLo tid=,stat= | awk '$2 ~ /D/ {{print $1}}'); do
+  cat /proc/$task/comm /proc/$task/stack
+done
+dmesg | tail -n 20
+"""
 
 
 class Program(pytest.File):
@@ -32,6 +43,8 @@ class Program(pytest.File):
         hidden."""
 
     cases: dict[str, Case] | None = None
+    hang = ""
+    """What the VM was doing when the program made no progress."""
 
     def collect(self) -> Iterator[pytest.Item]:
         # Catch2 3 refuses the first form. Catch2 2 exits with the number of test cases.
@@ -74,11 +87,16 @@ class Program(pytest.File):
         report, exit_code = run(options, names, limit)
         ended = (f"did not end within {limit / 60:.0f} minutes" if exit_code == _KILLED
                  else f"ended with exit code {exit_code}")
+        if self.hang:
+            ended = "hung, or exceeded its time limit,"
         found = {case.name: case for case in read_report(report, ended)}
         if exit_code and not any(case.problem for case in found.values()):
             found[chosen[-1]] = Case(chosen[-1], f"no test case failed, but the program {ended}")
         missing = f"the program {ended} before this test case"
-        return {name: found.get(name, Case(name, missing)) for name in chosen}
+        cases = {name: found.get(name, Case(name, missing)) for name in chosen}
+        if self.hang:  # The end of a log is the part that people see.
+            cases[chosen[-1]] = Case(chosen[-1], f"{cases[chosen[-1]].problem}\n{self.hang}")
+        return cases
 
     def _run_here(self, options: list[str], names: bytes, limit: float) -> tuple[bytes, int]:
         with tempfile.NamedTemporaryFile() as report:
@@ -95,11 +113,34 @@ class Program(pytest.File):
         command = shlex.join([program, *options, "--out", _REPORT_IN_VM])
         snapshot = vm.ensure_snapshot(CACHE / "vm")
         with vm.Machine(snapshot, build_tree=INSTALL_TREE) as machine:
-            done = machine.run(command, timeout=limit, data=names, on_output=_print)
+            exit_code = _supervise(machine, command, names, limit)
+            _print(machine.read_file(f"{_RUN_IN_VM}.out"))
+            if exit_code == _KILLED:
+                self.hang = machine.run(_HANG_STATE).output
             report = machine.run(f"cat {_REPORT_IN_VM}").data
             journal = machine.run("journalctl -b --no-pager -o short-precise", timeout=120)
             (LOGS / f"{SUITE}.journal").write_bytes(journal.data)
-        return report, _KILLED if done.timed_out else done.exit_code
+        return report, exit_code
+
+
+def _supervise(machine: vm.Machine, command: str, names: bytes, limit: float) -> int:
+    """The exit code of the program, or _KILLED if it takes too long or its report stops growing.
+    Raises AgentError, with the guest's console, within minutes after the VM has frozen."""
+    machine.write_file(f"{_RUN_IN_VM}.in", names)
+    script = shlex.quote(f"{command} 9>&-; echo $? >{_RUN_IN_VM}.code")
+    machine.run(f"exec 9>{_RUN_IN_VM}.lock; flock 9; touch {_RUN_IN_VM}.code; "
+                f"setsid --fork bash -c {script} <{_RUN_IN_VM}.in &>{_RUN_IN_VM}.out", check=True)
+    began = changed = time.monotonic()
+    size = ""
+    while time.monotonic() < min(began + limit, changed + max(_STALLED_SECONDS, limit / 6)):
+        now, *code = machine.run(
+            f"flock --wait 60 {_RUN_IN_VM}.lock true; stat -c %s {_REPORT_IN_VM} 2>&- || echo 0; "
+            f"cat {_RUN_IN_VM}.code", timeout=300, check=True).output.split()
+        if code:
+            return int(code[0])
+        if now != size:
+            size, changed = now, time.monotonic()
+    return _KILLED
 
 
 class TestCase(pytest.Item):
