@@ -31,6 +31,7 @@ nav:
           - guides/storage-classes.md
           - guides/drain-node.md
           - guides/lost-node.md
+          - guides/recover-cluster.md
           - guides/plain-manifests.md
           - guides/attaching.md
       - On a host:

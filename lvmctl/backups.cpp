@@ -5,7 +5,6 @@
 #include <ctime>
 
 #include "lib/api/names.hpp"
-#include "lib/base/features.hpp"
 #include "lvmctl/repository.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/volumes.hpp"
@@ -26,11 +25,6 @@ std::string new_backup_id(const Volume& volume) {
 }
 
 std::string mode_name(v1::Mode mode) { return mode == v1::MODE_BLOCKS ? "blocks" : "files"; }
-
-std::uint64_t usable_bytes(const v1::Backup& backup) {
-  return backup.size_bytes() -
-         (backup.encrypted() ? std::min(feature::kLuksHeaderBytes, backup.size_bytes()) : 0);
-}
 
 Json backup_json(const v1::Backup& backup) {
   return {{"id", backup.id()},
@@ -177,12 +171,7 @@ Status list_backups(const Options& options) {
 Status check_backups(const Options& options) {
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
   ASSIGN_OR_RETURN(auto repository, Repository::open(daemon, options.repository));
-  std::vector<v1::Backup> backups;
-  if (options.backup_id.empty()) {
-    ASSIGN_OR_RETURN(backups, repository.list());
-  } else {
-    ASSIGN_OR_RETURN(backups.emplace_back(), repository.find(options.backup_id));
-  }
+  ASSIGN_OR_RETURN(const auto backups, repository.select(options.backup_id));
   defer_signals();
   Json results = Json::array();
   std::size_t failures = 0;

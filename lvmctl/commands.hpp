@@ -33,6 +33,19 @@ struct SetupOptions {
   bool dry_run = false;
 };
 
+struct ExportOptions {
+  std::vector<std::string> volumes;
+  bool claims = false;
+  bool objects_only = false;
+  std::string node;
+  std::string claim;
+  std::string storage_class;
+  std::string volume_mode;
+  std::string secret;
+  std::string mount_options;
+  std::string storage;
+};
+
 // The command line. A command reads only the members for which it has an argument.
 struct Options {
   std::string config_path = "/etc/topolvm/lvmd.yaml";
@@ -67,6 +80,7 @@ struct Options {
   bool watch = false;
   std::string bundle;
   SetupOptions setup;
+  ExportOptions exports;
 };
 
 // Connects to the socket that the options select.
@@ -95,5 +109,8 @@ struct Options {
 [[nodiscard]] Status list_backups(const Options& options);
 [[nodiscard]] Status check_backups(const Options& options);
 [[nodiscard]] Status delete_backup(const Options& options);
+
+[[nodiscard]] Status export_volumes(const Options& options);
+[[nodiscard]] Status export_backups(const Options& options);
 
 }  // namespace lvmd::ctl

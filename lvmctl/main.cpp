@@ -42,6 +42,7 @@ class CommandLine {
   void add_setup();
   void add_volume_commands();
   void add_backup_commands();
+  void add_export_commands(CLI::App& backup);
 
   CLI::App app_{"lvmctl sets up lvmd, shows its state, and manages volumes and backups.", "lvmctl"};
   Options options_;
@@ -259,8 +260,8 @@ void CommandLine::add_backup_commands() {
   const auto add_backup = [this](CLI::App& app) {
     return app.add_option("BACKUP", options_.backup_id, "an id from `lvmctl backup list`");
   };
-  CLI::App& backup =
-      command(app_, "backup", "back up a thin volume; list, check or delete backups", &back_up);
+  CLI::App& backup = command(
+      app_, "backup", "back up a thin volume; list, check, export or delete backups", &back_up);
   add_volume(backup)->required(false);
   one_of(backup.add_option("--mode", options_.mode, "what to copy; auto prefers files"),
          {"auto", "files", "blocks"});
@@ -280,6 +281,33 @@ void CommandLine::add_backup_commands() {
   add_mkfs_class(restore);
   restore.add_option("--size", options_.size, "default: that of the backup")->type_name("SIZE");
   for (CLI::App* const app : {&backup, &list, &check, &remove, &restore}) add_repository(*app);
+  add_export_commands(backup);
+}
+
+void CommandLine::add_export_commands(CLI::App& backup) {
+  ExportOptions& exports = options_.exports;
+  CLI::App& app =
+      command(app_, "export", "print the Kubernetes objects of volumes", &export_volumes);
+  app.add_option("VOLUME", exports.volumes, "default: all volumes of Kubernetes");
+  app.add_flag("--claims", exports.claims, "also print the PersistentVolumeClaims");
+  app.add_flag("--objects-only", exports.objects_only, "print only the LogicalVolumes")
+      ->excludes("--claims");
+  app.add_option("--claim", exports.claim, "reserve one volume for this claim, as NAMESPACE/NAME");
+  app.add_option("--storage-class", exports.storage_class, "for volumes that record none");
+  one_of(app.add_option("--volume-mode", exports.volume_mode, "for volumes that record none"),
+         {"Filesystem", "Block"});
+  app.add_option("--secret", exports.secret, "the passphrase's NAMESPACE/NAME, if not recorded");
+  app.add_option("--options", exports.mount_options, "mount options, for volumes that record none");
+
+  CLI::App& backups = command(backup, "export", "print the Kubernetes objects of a claim's backups",
+                              &export_backups);
+  backups.add_option("BACKUP", options_.backup_id, "an id; default: all backups");
+  backups.add_option("--storage", exports.storage, "the SnapshotBackupStorage")->required();
+  backups.add_option("--claim", exports.claim, "the claim, as NAMESPACE/NAME")->required();
+  backups.add_flag("--objects-only", exports.objects_only, "print only the LogicalVolumes");
+  add_repository(backups);
+  for (CLI::App* const one : {&app, &backups})
+    one->add_option("--node", exports.node, "the name of the Node; default: that of lvmd.yaml");
 }
 
 Status CommandLine::run(int argc, const char* const* argv) {

@@ -12,6 +12,7 @@ lvmctl = static_library(
   'bundle.cpp',
   'daemon.cpp',
   'doctor.cpp',
+  'export.cpp',
   'features.cpp',
   'host.cpp',
   'listing.cpp',

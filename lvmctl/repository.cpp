@@ -8,6 +8,7 @@
 #include <csignal>
 #include <thread>
 
+#include "lib/base/features.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/base/unique_fd.hpp"
@@ -68,6 +69,11 @@ Error error_of(const v1::Transfer& transfer) {
 }
 
 }  // namespace
+
+std::uint64_t usable_bytes(const v1::Backup& backup) {
+  return backup.size_bytes() -
+         (backup.encrypted() ? std::min(feature::kLuksHeaderBytes, backup.size_bytes()) : 0);
+}
 
 void defer_signals() {
   struct sigaction action{};
@@ -198,6 +204,12 @@ Result<v1::Backup> Repository::find(const std::string& id) {
   return fail(Code::kNotFound,
               "there is no backup \"{}\" in {}: `lvmctl backup list` shows the ids", id,
               location());
+}
+
+Result<std::vector<v1::Backup>> Repository::select(const std::string& id) {
+  if (id.empty()) return list();
+  ASSIGN_OR_RETURN(auto backup, find(id));
+  return std::vector{std::move(backup)};
 }
 
 Status Repository::verify(const std::string& id) {

@@ -9,6 +9,9 @@
 
 namespace lvmd::ctl {
 
+// The size of the volume, without the header of an encrypted one.
+[[nodiscard]] std::uint64_t usable_bytes(const v1::Backup& backup);
+
 // From this call on, SIGINT and SIGTERM cancel the running transfer instead of ending the process,
 // and SIGHUP and SIGPIPE are ignored, so that the caller can clean up. A second signal ends it.
 void defer_signals();
@@ -31,6 +34,8 @@ class Repository {
   [[nodiscard]] Result<std::vector<v1::Backup>> list(const std::string& id = "");
   // Returns NotFound if there is no such backup.
   [[nodiscard]] Result<v1::Backup> find(const std::string& id);
+  // Like list() if `id` is empty, and otherwise like find().
+  [[nodiscard]] Result<std::vector<v1::Backup>> select(const std::string& id);
   // Reads all data of the backup.
   [[nodiscard]] Status verify(const std::string& id);
   [[nodiscard]] Status remove(const std::string& id);

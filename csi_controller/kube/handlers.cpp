@@ -1,8 +1,13 @@
 #include "csi_controller/kube/handlers.hpp"
 
+#include <poll.h>
+
 #include <cstdint>
 #include <nlohmann/json.hpp>
 
+#include "csi_controller/kube/object_requests.hpp"
+#include "csi_controller/service/protection.hpp"
+#include "lib/base/log.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/kube_api.hpp"
@@ -60,6 +65,15 @@ StorageNode NodesHandler::parse(const json& object) const {
   const json& metadata = member(object, "metadata");
   StorageNode node{.name =
                        string_member(member(metadata, "labels"), driver_.topology_key().c_str())};
+  if (const std::string name = object_name_of(object); !node.name.empty() && node.name != name) {
+    node.problem = fmt::format(
+        "Node {0} has the label {1}={2}, so its lvmd and its reconciler use different names: "
+        "register the host as {2} again, or follow \"A renamed node\" in "
+        "docs/guides/recover-cluster.md",
+        name, driver_.topology_key(), node.name);
+    if (cache_.find(node.name) != node) log::warning("offering no capacity: " + node.problem);
+    return node;
+  }
   const std::string prefix = driver_.capacity_prefix();
   for (const auto& [key, value] : map_member(metadata, "annotations")) {
     // Annotations that are not numbers are ignored.
@@ -67,6 +81,25 @@ StorageNode NodesHandler::parse(const json& object) const {
     if (key.starts_with(prefix) && bytes) node.capacities[key.substr(prefix.size())] = *bytes;
   }
   return node;
+}
+
+std::string PersistentVolumesHandler::path() const { return kPersistentVolumesPath; }
+
+void PersistentVolumesHandler::begin_list() {
+  constexpr int kPollMilliseconds = 100;
+  pollfd stop{.fd = stop_fd_, .events = POLLIN, .revents = 0};
+  while (!store_.is_ready())
+    if (::poll(&stop, 1, kPollMilliseconds) > 0) return;
+}
+
+Status PersistentVolumesHandler::put(const json& object) {
+  protector_.observe(parse_volume_spec(object, driver_));
+  return {};
+}
+
+Status PersistentVolumesHandler::erase(const json& object) {
+  protector_.forget(object_name_of(object));
+  return {};
 }
 
 }  // namespace lvmd::controller

@@ -1,4 +1,4 @@
-// Handles the list and watch events for LogicalVolumes and Nodes, and keeps the caches up to date.
+// Handles the list and watch events for LogicalVolumes, Nodes and PersistentVolumes.
 #pragma once
 
 #include <string>
@@ -7,6 +7,8 @@
 #include "csi_controller/service/driver.hpp"
 #include "csi_controller/service/node_cache.hpp"
 #include "csi_controller/service/object_feed.hpp"
+#include "csi_controller/service/object_store.hpp"
+#include "csi_controller/service/protection.hpp"
 #include "lib/kube/reflector.hpp"
 
 namespace lvmd::controller {
@@ -54,6 +56,30 @@ class NodesHandler final : public kube::ResourceHandler {
   const Driver driver_;
   NodeCache& cache_;
   NodeCache::Nodes listed_;
+};
+
+// Records each PersistentVolume of the driver in its LogicalVolume, and caches none [C-KEEP-2].
+class PersistentVolumesHandler final : public kube::ResourceHandler {
+ public:
+  // The references must outlive the handler, which waits for the store's caches until `stop_fd` is
+  // readable.
+  PersistentVolumesHandler(Driver driver, const ObjectStore& store, Protector& protector,
+                           int stop_fd)
+      : driver_(std::move(driver)), store_(store), protector_(protector), stop_fd_(stop_fd) {}
+
+  [[nodiscard]] std::string name() const override { return "persistentvolumes"; }
+  [[nodiscard]] std::string path() const override;
+  void begin_list() override;
+  [[nodiscard]] Status add_listed(const nlohmann::json& object) override { return put(object); }
+  void end_list() override {}
+  [[nodiscard]] Status put(const nlohmann::json& object) override;
+  [[nodiscard]] Status erase(const nlohmann::json& object) override;
+
+ private:
+  const Driver driver_;
+  const ObjectStore& store_;
+  Protector& protector_;
+  const int stop_fd_;
 };
 
 }  // namespace lvmd::controller

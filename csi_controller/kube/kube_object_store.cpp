@@ -11,6 +11,7 @@
 
 #include "csi_controller/kube/handlers.hpp"
 #include "csi_controller/kube/object_requests.hpp"
+#include "lib/api/names.hpp"
 #include "lib/base/log.hpp"
 #include "lib/kube/http_client.hpp"
 #include "lib/kube/json_member.hpp"
@@ -94,8 +95,10 @@ class KubeObjectStore final : public ObjectStore {
         requests_(options, stop_.fd()),
         volumes_(driver.group(), feed_),
         nodes_(driver, node_cache_),
+        persistent_volumes_(driver, *this, protector_, stop_.fd()),
         volumes_reflector_(options, volumes_, stop_.fd()),
-        nodes_reflector_(options, nodes_, stop_.fd()) {}
+        nodes_reflector_(options, nodes_, stop_.fd()),
+        persistent_volumes_reflector_(options, persistent_volumes_, stop_.fd()) {}
   KubeObjectStore(const KubeObjectStore&) = delete;
   KubeObjectStore& operator=(const KubeObjectStore&) = delete;
   ~KubeObjectStore() override { stop(); }
@@ -116,7 +119,11 @@ class KubeObjectStore final : public ObjectStore {
   }
 
   Result<std::vector<LogicalVolume>> read_by_handle(const std::string& handle) override {
-    auto found = list_holders(handle, handle_selector(handle));
+    auto found =
+        list_holders(handle, "&fieldSelector=" + kube::percent_encode(handle_selector(handle)));
+    if (found && found->empty() && api::is_label_value(handle))
+      found = list_holders(handle, "&labelSelector=" + kube::percent_encode(fmt::format(
+                                                           "{}={}", api::kVolumeIdLabel, handle)));
     // TopoLVM's CRD does not have the selectable field.
     if (!found && found.error().code == Code::kInvalidArgument) {
       if (!has_warned_of_selector_.exchange(true))
@@ -136,9 +143,26 @@ class KubeObjectStore final : public ObjectStore {
   }
 
   Result<PersistentVolumeSpec> read_persistent_volume(const std::string& name) override {
-    ASSIGN_OR_RETURN(const auto body,
-                     send({.path = "/api/v1/persistentvolumes/" + kube::percent_encode(name)}));
-    return parse_volume_spec(body, driver_.name);
+    ASSIGN_OR_RETURN(
+        const auto body,
+        send({.path = fmt::format("{}/{}", kPersistentVolumesPath, kube::percent_encode(name))}));
+    ASSIGN_OR_RETURN(const auto volume, kube::parse_response(body));
+    return parse_volume_spec(volume, driver_);
+  }
+
+  Result<std::optional<PersistentVolumeSpec>> find_persistent_volume(
+      const std::string& handle) override {
+    // No selector finds a handle, and parallel searches would need a page of memory each.
+    const std::lock_guard lock{search_mutex_};
+    std::optional<PersistentVolumeSpec> found;
+    const Status listed = visit_pages(kPersistentVolumesPath, "", [&](const nlohmann::json& item) {
+      PersistentVolumeSpec volume = parse_volume_spec(item, driver_);
+      if (volume.handle == handle && (!found || !found->record.released.empty()))
+        found = std::move(volume);
+      return Status{};
+    });
+    if (!listed) return std::unexpected(to_store_error(listed.error()));
+    return found;
   }
 
   Result<bool> has_selected_node(const std::string& claim) override {
@@ -157,7 +181,9 @@ class KubeObjectStore final : public ObjectStore {
     return handle;
   }
 
-  Result<LogicalVolume> create(const NewObject& object) override {
+  Result<LogicalVolume> create(const NewObject& wanted) override {
+    NewObject object = wanted;
+    object.key.group = driver_.group();
     ASSIGN_OR_RETURN(const auto response,
                      requests_.send({.method = "POST",
                                      .path = kube::volumes_path(driver_.group()) + kStrict,
@@ -195,11 +221,13 @@ class KubeObjectStore final : public ObjectStore {
   }
 
   Status remove_finalizer(const LogicalVolume& object) override {
-    return patch(object, finalizer_patch(object));
+    RETURN_IF_ERROR(patch(object, finalizer_patch(object)));
+    return {};
   }
 
-  Status abandon(const LogicalVolume& object) override {
-    return patch(object, abandon_patch(object));
+  Result<LogicalVolume> set_metadata(const LogicalVolume& object,
+                                     const MetadataChange& change) override {
+    return patch(object, metadata_patch(object, change));
   }
 
   Status delete_claim(const ClaimReference& claim, DryRun dry_run) override {
@@ -214,6 +242,7 @@ class KubeObjectStore final : public ObjectStore {
     feed_.stop();
     volumes_reflector_.join();
     nodes_reflector_.join();
+    persistent_volumes_reflector_.join();
   }
 
  private:
@@ -237,10 +266,9 @@ class KubeObjectStore final : public ObjectStore {
     return kube::parse_object(driver_.group(), body);
   }
 
-  Status patch(const LogicalVolume& object, std::string body) {
-    RETURN_IF_ERROR(
-        send({.method = "PATCH", .path = path_of(object.key.name), .body = std::move(body)}));
-    return {};
+  Result<LogicalVolume> patch(const LogicalVolume& object, std::string body) {
+    return send_for_object(
+        {.method = "PATCH", .path = path_of(object.key.name), .body = std::move(body)});
   }
 
   Result<std::string> read_volume_handle(const std::string& name) {
@@ -256,30 +284,40 @@ class KubeObjectStore final : public ObjectStore {
                      send({.path = "/apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents/" +
                                    kube::percent_encode(*content)}));
     ASSIGN_OR_RETURN(const auto record, kube::parse_response(body));
-    return string_member(member(record, "status"), "snapshotHandle");
+    const std::string handle = string_member(member(record, "status"), "snapshotHandle");
+    return handle.empty()
+               ? string_member(member(member(record, "spec"), "source"), "snapshotHandle")
+               : handle;
   }
 
   // Keeps only one page in memory. Returns OutOfRange if the list expires.
-  Result<std::vector<LogicalVolume>> list_holders(const std::string& handle,
-                                                  const std::string& selector) {
-    std::vector<LogicalVolume> found;
+  Status visit_pages(const std::string& collection, const std::string& query,
+                     const std::function<Status(const nlohmann::json&)>& visit) {
     std::string continuation;
     do {
-      const auto path =
-          kube::list_path(kube::volumes_path(driver_.group()), selector, continuation);
-      const auto body = kube::body_of(requests_.send({.path = path}));
+      const auto body = kube::body_of(
+          requests_.send({.path = kube::list_path(collection, "", continuation) + query}));
       // A missing CRD does not prove that there are no objects.
       if (!body && body.error().code == Code::kNotFound)
         return fail(Code::kUnavailable, "{}", body.error().message);
       RETURN_IF_ERROR(body);
       ASSIGN_OR_RETURN(auto page, kube::parse_list(*body));
-      for (const nlohmann::json& item : page.items) {
-        if (string_member(member(item, "status"), "volumeID") != handle) continue;
-        ASSIGN_OR_RETURN(auto object, kube::object_from_json(driver_.group(), item));
-        found.push_back(std::move(object));
-      }
+      for (const nlohmann::json& item : page.items) RETURN_IF_ERROR(visit(item));
       continuation = std::move(page.continuation);
     } while (!continuation.empty());
+    return {};
+  }
+
+  Result<std::vector<LogicalVolume>> list_holders(const std::string& handle,
+                                                  const std::string& query) {
+    std::vector<LogicalVolume> found;
+    RETURN_IF_ERROR(visit_pages(
+        kube::volumes_path(driver_.group()), query, [&](const nlohmann::json& item) -> Status {
+          ASSIGN_OR_RETURN(auto object, kube::object_from_json(driver_.group(), item));
+          if ((has_volume(object) ? object.status.volume_id : object.imported_id) == handle)
+            found.push_back(std::move(object));
+          return {};
+        }));
     return found;
   }
 
@@ -287,13 +325,18 @@ class KubeObjectStore final : public ObjectStore {
   const StopSignal stop_;
   RequestPool requests_;
   std::atomic<bool> has_warned_of_selector_ = false;
+  std::mutex search_mutex_;
   ObjectFeed feed_;
   NodeCache node_cache_;
+  Protector protector_{*this};
   VolumesHandler volumes_;
   NodesHandler nodes_;
+  PersistentVolumesHandler persistent_volumes_;
   // Declared last, because their threads use the members above.
   Reflector volumes_reflector_;
   Reflector nodes_reflector_;
+  Reflector persistent_volumes_reflector_;
+  std::jthread protector_thread_{[this](const std::stop_token& stop) { protector_.run(stop); }};
 };
 
 }  // namespace

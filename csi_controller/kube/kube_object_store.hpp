@@ -13,6 +13,7 @@
 namespace lvmd::controller {
 
 // Starts to list and watch in the background, and retries while the API server is unavailable.
+// Also runs a Protector.
 [[nodiscard]] Result<std::unique_ptr<ObjectStore>> open_object_store(
     const kube::KubeOptions& options, const Driver& driver);
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/api/text_fields.hpp"
+#include "lib/fs_types/fs_type.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/object_json.hpp"
 
@@ -21,6 +22,10 @@ using nlohmann::json;
 std::string new_object_body(const NewObject& object) {
   json metadata{{"name", object.key.name}};
   for (const auto& [name, value] : object.annotations) metadata["annotations"][name] = value;
+  if (!object.imported_id.empty()) {
+    metadata["labels"][api::kVolumeIdLabel] = object.imported_id;
+    metadata["finalizers"] = json::array({api::finalizer_of(object.key.group)});
+  }
   json spec{{"size", object.spec.size}};
   for (const auto& [name, field] : api::kSpecStringFields)
     if (const std::string& text = object.spec.*field; !text.empty()) spec[name] = text;
@@ -59,9 +64,10 @@ std::string finalizer_patch(const LogicalVolume& object) {
       {{"metadata", {{"resourceVersion", object.resource_version}, {"finalizers", others}}}});
 }
 
-std::string abandon_patch(const LogicalVolume& object) {
+std::string metadata_patch(const LogicalVolume& object, const MetadataChange& change) {
   json metadata{{"resourceVersion", object.resource_version}};
-  metadata["annotations"][std::string{api::kAbandonAnnotation}] = "true";
+  if (!change.labels.empty()) metadata["labels"] = change.labels;
+  if (!change.annotations.empty()) metadata["annotations"] = change.annotations;
   return to_body({{"metadata", std::move(metadata)}});
 }
 
@@ -81,17 +87,56 @@ std::string claim_removal_body(const ClaimReference& claim, DryRun dry_run) {
   return to_body(options);
 }
 
-Result<PersistentVolumeSpec> parse_volume_spec(std::string_view text, const std::string& driver) {
-  ASSIGN_OR_RETURN(const auto volume, kube::parse_response(text));
+namespace {
+
+std::string joined(const json& list) {
+  std::string text;
+  for (const json& item : list)
+    if (item.is_string()) text += (text.empty() ? "" : ",") + item.get<std::string>();
+  return text;
+}
+
+std::string required_node(const json& spec, const Driver& driver) {
+  const json& terms = member(member(member(spec, "nodeAffinity"), "required"), "nodeSelectorTerms");
+  if (terms.size() != 1) return {};
+  for (const std::string& key :
+       {driver.topology_key(), {"metadata.name"}, {"kubernetes.io/hostname"}})
+    for (const char* const kind : {"matchExpressions", "matchFields"})
+      for (const json& match : member(terms.front(), kind))
+        if (string_member(match, "key") == key && string_member(match, "operator") == "In" &&
+            member(match, "values").size() == 1)
+          return joined(member(match, "values"));
+  return {};
+}
+
+}  // namespace
+
+PersistentVolumeSpec parse_volume_spec(const json& volume, const Driver& driver) {
   const json& spec = member(volume, "spec");
   const json& csi = member(spec, "csi");
   const json& claim = member(spec, "claimRef");
-  return PersistentVolumeSpec{
-      .handle = string_member(csi, "driver") == driver ? string_member(csi, "volumeHandle") : "",
-      .reclaim_policy = string_member(spec, "persistentVolumeReclaimPolicy"),
-      .claim = {.namespace_name = string_member(claim, "namespace"),
-                .name = string_member(claim, "name"),
-                .uid = string_member(claim, "uid")}};
+  const json& secret = member(csi, "nodeStageSecretRef");
+  const std::string phase = string_member(member(volume, "status"), "phase");
+  return {.handle =
+              string_member(csi, "driver") == driver.name ? string_member(csi, "volumeHandle") : "",
+          .reclaim_policy = string_member(spec, "persistentVolumeReclaimPolicy"),
+          .claim = {.namespace_name = string_member(claim, "namespace"),
+                    .name = string_member(claim, "name"),
+                    .uid = string_member(claim, "uid")},
+          .node = required_node(spec, driver),
+          .record = {
+              .released = claim.is_null() || phase == "Released" || phase == "Failed" ? "true" : "",
+              .name = string_member(member(volume, "metadata"), "name"),
+              .content = string_member(spec, "volumeMode") == "Block"
+                             ? std::string{api::kBlockContent}
+                             : fs_types::driver_of(string_member(csi, "fsType")),
+              .access_modes = joined(member(spec, "accessModes")),
+              .storage_class = string_member(spec, "storageClassName"),
+              .secret = secret.is_null() ? ""
+                                         : string_member(secret, "namespace") + "/" +
+                                               string_member(secret, "name"),
+              .attributes_class = string_member(spec, "volumeAttributesClassName"),
+              .mount_options = joined(member(spec, "mountOptions"))}};
 }
 
 Result<ObjectOrDeleted> parse_removal(api::Group group, std::string_view text) {

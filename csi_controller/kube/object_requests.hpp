@@ -2,6 +2,7 @@
 // docs/internals/csi.md.
 #pragma once
 
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <string_view>
 
@@ -11,6 +12,8 @@
 #include "lib/base/result.hpp"
 
 namespace lvmd::controller {
+
+inline constexpr const char* kPersistentVolumesPath = "/api/v1/persistentvolumes";
 
 // Returns the body of a POST. Omits empty fields, as TopoLVM does.
 [[nodiscard]] std::string new_object_body(const NewObject& object);
@@ -27,9 +30,10 @@ namespace lvmd::controller {
 [[nodiscard]] std::string removal_body(const api::LogicalVolume& object, DeleteMode removal);
 
 // Like size_patch(). The first patch removes the reconciler's finalizer, and the second sets
-// api::kAbandonAnnotation.
+// labels and annotations.
 [[nodiscard]] std::string finalizer_patch(const api::LogicalVolume& object);
-[[nodiscard]] std::string abandon_patch(const api::LogicalVolume& object);
+[[nodiscard]] std::string metadata_patch(const api::LogicalVolume& object,
+                                         const MetadataChange& change);
 
 // Returns the field selector for the objects whose status.volumeID is `handle`.
 [[nodiscard]] std::string handle_selector(std::string_view handle);
@@ -38,8 +42,8 @@ namespace lvmd::controller {
 [[nodiscard]] std::string claim_removal_body(const ClaimReference& claim, DryRun dry_run);
 
 // Parses a PersistentVolume. Returns its handle only if the volume belongs to `driver`.
-[[nodiscard]] Result<PersistentVolumeSpec> parse_volume_spec(std::string_view text,
-                                                             const std::string& driver);
+[[nodiscard]] PersistentVolumeSpec parse_volume_spec(const nlohmann::json& volume,
+                                                     const Driver& driver);
 
 // Parses the response to a DELETE. Returns the object if finalizers keep it, and nullopt otherwise.
 [[nodiscard]] Result<ObjectOrDeleted> parse_removal(api::Group group, std::string_view text);

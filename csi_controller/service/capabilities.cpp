@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/api/persistent_volume_record.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lib/fs_types/mount_options.hpp"
@@ -71,6 +72,15 @@ Status check_capabilities(const Capabilities& capabilities, const Driver& driver
                   typed->mount().fs_type(), capability.mount().fs_type())
           .because(reason::kInvalidFileSystem);
     typed = &capability;
+  }
+  return {};
+}
+
+std::string requested_content(const Capabilities& capabilities) {
+  for (const csi_v1::VolumeCapability& capability : capabilities) {
+    if (capability.has_block()) return std::string{api::kBlockContent};
+    if (!capability.mount().fs_type().empty())
+      return fs_types::driver_of(capability.mount().fs_type());
   }
   return {};
 }

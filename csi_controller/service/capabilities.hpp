@@ -18,6 +18,9 @@ using Capabilities = google::protobuf::RepeatedPtrField<csi_v1::VolumeCapability
 [[nodiscard]] Status check_capabilities(const Capabilities& capabilities,
                                         const Driver& driver = {});
 
+// Returns api::kBlockContent, the type of the file system, or "" if no capability names one.
+[[nodiscard]] std::string requested_content(const Capabilities& capabilities);
+
 // Returns the minimum size in bytes of a new volume with these valid capabilities. As in TopoLVM,
 // it depends on the file system, and is 0 for a raw block volume.
 [[nodiscard]] std::int64_t minimum_size(const Capabilities& capabilities);

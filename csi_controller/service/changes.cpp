@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "csi_controller/service/placement.hpp"
+#include "csi_controller/service/protection.hpp"
 #include "csi_controller/service/waiter.hpp"
 #include "lib/api/condition.hpp"
+#include "lib/api/names.hpp"
 #include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
 
@@ -36,6 +38,44 @@ std::string time_of_request() {
                      std::chrono::duration_cast<std::chrono::microseconds>(now - second).count());
 }
 
+// Returns NotFound also if another object has the name by now.
+Result<LogicalVolume> read_again(ObjectStore& store, const LogicalVolume& object) {
+  auto again = store.read(object.key.name);
+  if (again && again->uid != object.uid)
+    return not_found("volume_id", object.volume_id(), "volume");
+  return again;
+}
+
+Result<LogicalVolume> next_state(Waiter& waiter, const LogicalVolume& object) {
+  ASSIGN_OR_RETURN(auto report, waiter.next(object));
+  if (!report || report->uid != object.uid)
+    return not_found("volume_id", object.volume_id(), "volume");
+  return std::move(*report);
+}
+
+Result<LogicalVolume> await_import(ObjectStore& store, LogicalVolume object,
+                                   const CallLimit& limit) {
+  if (has_volume(object)) return object;
+  Waiter waiter{store, object.key.name, limit};
+  ASSIGN_OR_RETURN(object, read_again(store, object));
+  while (!has_volume(object)) {
+    if (const RequestOutcome outcome = creation_outcome(object))
+      return fail(object.status.code == std::to_underlying(Code::kNotFound)
+                      ? Code::kNotFound
+                      : Code::kFailedPrecondition,
+                  "{}", outcome->error().message);
+    ASSIGN_OR_RETURN(object, next_state(waiter, object));
+  }
+  return object;
+}
+
+// Otherwise the node would keep trying, and take the space as soon as a disk is added.
+Status withdraw_size(ObjectStore& store, const LogicalVolume& object, Quantity size) {
+  if (!object.status.current_size || api::parse_quantity(object.spec.size) != size) return {};
+  RETURN_IF_ERROR(store.set_size(object, *object.status.current_size, time_of_request()));
+  return {};
+}
+
 Result<LogicalVolume> request_limits(ObjectStore& store, LogicalVolume object,
                                      const ParameterMap& parameters, const Waiter& waiter) {
   for (;;) {
@@ -49,9 +89,7 @@ Result<LogicalVolume> request_limits(ObjectStore& store, LogicalVolume object,
     auto requested = store.set_io_limits(object, to_string(limits));
     if (requested || requested.error().code != Code::kAborted) return requested;
     RETURN_IF_ERROR(waiter.check("its IO limits could not be changed"));
-    ASSIGN_OR_RETURN(auto again, store.read(object.key.name));
-    if (again.uid != object.uid) return not_found("volume_id", object.uid, "volume");
-    object = std::move(again);
+    ASSIGN_OR_RETURN(object, read_again(store, object));
   }
 }
 
@@ -69,9 +107,7 @@ Result<LogicalVolume> request_size(ObjectStore& store, LogicalVolume object, Qua
     auto requested = store.set_size(object, size, time_of_request());
     if (requested || requested.error().code != Code::kAborted) return requested;
     RETURN_IF_ERROR(waiter.check("its size could not be changed"));
-    ASSIGN_OR_RETURN(auto again, store.read(object.key.name));
-    if (again.uid != object.uid) return not_found("volume_id", object.uid, "volume");
-    object = std::move(again);
+    ASSIGN_OR_RETURN(object, read_again(store, object));
   }
 }
 
@@ -86,7 +122,7 @@ Result<std::vector<LogicalVolume>> read_cached(ObjectStore& store, const std::st
     auto object = store.read(summary.name);
     if (!object && object.error().code == Code::kNotFound) continue;
     RETURN_IF_ERROR(object);
-    if (object->uid == handle || object->status.volume_id == handle)
+    if (object->volume_id() == handle || object->status.volume_id == handle)
       found.push_back(std::move(*object));
   }
   return found;
@@ -103,6 +139,9 @@ Result<LogicalVolume> holder_of(ObjectStore& store, const std::vector<LogicalVol
     return object;
   }
   if (candidates.size() == 1) return candidates.front();
+  // The node refuses a second object for a volume [R-IMPORT-2].
+  if (std::ranges::count_if(candidates, api::has_volume) == 1)
+    return *std::ranges::find_if(candidates, api::has_volume);
   std::vector<LogicalVolume> confirmed;
   for (const LogicalVolume& object : candidates) {
     ASSIGN_OR_RETURN(const auto recorded, store.recorded_handle(object));
@@ -110,7 +149,7 @@ Result<LogicalVolume> holder_of(ObjectStore& store, const std::vector<LogicalVol
   }
   if (confirmed.size() == 1) return confirmed.front();
   return fail(Code::kFailedPrecondition,
-              "LogicalVolumes {} and {} both have status.volumeID \"{}\": correct one of them",
+              "LogicalVolumes {} and {} both have the volume ID \"{}\": correct one of them",
               candidates[0].key.name, candidates[1].key.name, handle)
       .about(field, handle);
 }
@@ -144,6 +183,24 @@ Result<LogicalVolume> find_snapshot(ObjectStore& store, const std::string& handl
   return object;
 }
 
+Result<LogicalVolume> require_volume(ObjectStore& store, const std::string& handle,
+                                     const CallLimit& limit, std::string_view field) {
+  auto object = find_object(store, handle, field);
+  if (!object && object.error().code == Code::kNotFound && api::is_label_value(handle)) {
+    ASSIGN_OR_RETURN(const auto volume, store.find_persistent_volume(handle));
+    if (volume) object = import_persistent_volume(store, *volume);
+  }
+  RETURN_IF_ERROR(object);
+  if (is_snapshot(*object)) return not_found(field, handle, "volume");
+  return await_import(store, std::move(*object), limit);
+}
+
+Result<LogicalVolume> require_snapshot(ObjectStore& store, const std::string& handle,
+                                       const CallLimit& limit) {
+  ASSIGN_OR_RETURN(auto object, find_snapshot(store, handle));
+  return await_import(store, std::move(object), limit);
+}
+
 Result<LogicalVolume> expand_volume(ObjectStore& store, LogicalVolume object, Quantity size,
                                     const CallLimit& limit) {
   if (object.status.current_size && *object.status.current_size >= size) return object;
@@ -153,13 +210,14 @@ Result<LogicalVolume> expand_volume(ObjectStore& store, LogicalVolume object, Qu
   LogicalVolume current = *before;
   for (;;) {
     if (auto verdict = expansion_outcome(current, size, *before)) {
-      if (!*verdict) return std::unexpected(std::move(verdict->error()));
-      return current;
+      if (*verdict) return current;
+      // The status must keep showing that the volume is lost.
+      const Status withdrawn =
+          verdict->error().code == Code::kNotFound ? Status{} : withdraw_size(store, current, size);
+      if (withdrawn) return std::unexpected(std::move(verdict->error()));
+      if (withdrawn.error().code != Code::kAborted) return std::unexpected(withdrawn.error());
     }
-    ASSIGN_OR_RETURN(auto report, waiter.next(current));
-    if (!report || report->uid != current.uid)
-      return not_found("volume_id", current.status.volume_id, "volume");
-    current = std::move(*report);
+    ASSIGN_OR_RETURN(current, next_state(waiter, current));
     // The earlier failure was cleared, so even an identical failure now belongs to this request.
     if (current.status.code == 0) before = current;
   }
@@ -172,14 +230,27 @@ Status modify_volume(ObjectStore& store, LogicalVolume object,
                    request_limits(store, std::move(object), mutable_parameters, waiter));
   for (;;) {
     if (auto outcome = modification_outcome(current)) return *outcome;
-    ASSIGN_OR_RETURN(auto report, waiter.next(current));
-    if (!report || report->uid != current.uid) return not_found("volume_id", current.uid, "volume");
-    current = std::move(*report);
+    ASSIGN_OR_RETURN(current, next_state(waiter, current));
   }
+}
+
+Result<LogicalVolume> confirm_deletion(ObjectStore& store, LogicalVolume object,
+                                       const Waiter& waiter) {
+  while (needs_confirmation(object)) {
+    auto confirmed =
+        store.set_metadata(object, {.annotations = {{api::kDestroyAnnotation, object.uid}}});
+    if (confirmed || confirmed.error().code != Code::kAborted) return confirmed;
+    RETURN_IF_ERROR(waiter.check("its deletion could not be confirmed"));
+    ASSIGN_OR_RETURN(object, read_again(store, object));
+  }
+  return object;
 }
 
 Status remove(ObjectStore& store, const LogicalVolume& object, const CallLimit& limit) {
   Waiter waiter{store, object.key.name, limit};
+  if (const auto confirmed = confirm_deletion(store, object, waiter); !confirmed)
+    return confirmed.error().code == Code::kNotFound ? Status{}
+                                                     : std::unexpected(confirmed.error());
   auto removed = object.removal_wanted ? Result<ObjectOrDeleted>{object}
                                        : store.remove(object, DeleteMode::kAlways);
   if (!removed) {

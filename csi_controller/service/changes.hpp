@@ -24,7 +24,19 @@ namespace lvmd::controller {
                                                        const std::string& handle,
                                                        std::string_view field = "snapshot_id");
 
+// Like find_volume() and find_snapshot(), for a call that needs the data. Both wait until the node
+// has imported it. The first creates the object if only a PersistentVolume has the handle
+// [C-KEEP-3].
+[[nodiscard]] Result<api::LogicalVolume> require_volume(ObjectStore& store,
+                                                        const std::string& handle,
+                                                        const CallLimit& limit,
+                                                        std::string_view field = "volume_id");
+[[nodiscard]] Result<api::LogicalVolume> require_snapshot(ObjectStore& store,
+                                                          const std::string& handle,
+                                                          const CallLimit& limit);
+
 // Requests `size`, waits until the volume has it, and returns the updated object. Never shrinks.
+// Withdraws a request that the node refuses [C-GROW-3].
 [[nodiscard]] Result<api::LogicalVolume> expand_volume(ObjectStore& store,
                                                        api::LogicalVolume object,
                                                        api::Quantity size, const CallLimit& limit);
@@ -33,7 +45,12 @@ namespace lvmd::controller {
 [[nodiscard]] Status modify_volume(ObjectStore& store, api::LogicalVolume object,
                                    const ParameterMap& mutable_parameters, const CallLimit& limit);
 
-// Deletes the object and waits until it is gone. Succeeds if it was already gone.
+// Permits the reconciler to destroy the data [R-DELETE-6]. Returns NotFound if the object is gone.
+[[nodiscard]] Result<api::LogicalVolume> confirm_deletion(ObjectStore& store,
+                                                          api::LogicalVolume object,
+                                                          const Waiter& waiter);
+
+// Deletes the object with its data, and waits until it is gone. Succeeds if it was already gone.
 [[nodiscard]] Status remove(ObjectStore& store, const api::LogicalVolume& object,
                             const CallLimit& limit);
 

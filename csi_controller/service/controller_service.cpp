@@ -62,9 +62,9 @@ grpc::Status ControllerService::ControllerPublishVolume(
     grpc::ServerContext* context, const csi_v1::ControllerPublishVolumeRequest* request,
     csi_v1::ControllerPublishVolumeResponse* /*response*/) {
   return run(*context, about("ControllerPublishVolume", request->volume_id()),
-             [&](const CallLimit&) -> Status {
+             [&](const CallLimit& limit) -> Status {
                RETURN_IF_ERROR(check_attach(options_));
-               return handle(*request, store_, options_.driver);
+               return handle(*request, store_, options_.driver, limit);
              });
 }
 

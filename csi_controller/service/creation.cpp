@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "csi_controller/service/changes.hpp"
 #include "csi_controller/service/placement.hpp"
 #include "csi_controller/service/waiter.hpp"
 #include "lib/base/log.hpp"
@@ -72,13 +73,20 @@ class Creation {
     RETURN_IF_ERROR(is_own ? Status{} : plan_.check_matches_request(*object_));
     // The object stays: if it was restored from a backup of the cluster, its volume has data.
     if (const std::string& reported = object_->status.volume_id;
-        !reported.empty() && reported != object_->uid)
+        !reported.empty() && reported != object_->uid &&
+        (is_own || reported != label_of(*object_, api::kVolumeIdLabel)))
       return fail(Code::kFailedPrecondition,
                   "status.volumeID \"{}\" of LogicalVolume {} is not its UID {}: check node {} and "
                   "the admission policy lvmd-reconciler",
                   reported, plan_.name, object_->uid, object_->spec.node_name);
     const RequestOutcome verdict = creation_outcome(*object_);
     const bool has_failed = verdict && !*verdict;
+    if (object_->lacks_volume_id && !is_snapshot(*object_)) return set_volume_id();
+    if (object_->is_imported() || object_->lacks_volume_id) {
+      if (!verdict) return wait();
+      RETURN_IF_ERROR(*verdict);
+      return true;
+    }
     if (has_failed && is_own) return give_up(verdict->error());
     if (has_failed || (!is_own && plan_.is_misplaced(*object_))) return replace();
     if (!verdict) return wait();
@@ -89,6 +97,17 @@ class Creation {
                                 size_of(*object_).value, plan_.range.limit)
                          .because(reason::kInvalidSize));
     return true;
+  }
+
+  // Without a PersistentVolume no pod has used the volume: an older reconciler was replaced just
+  // before it created the LV [R-IMPORT-4].
+  IsDone set_volume_id() {
+    ASSIGN_OR_RETURN(const auto handle, store_.recorded_handle(*object_));
+    auto labeled = store_.set_metadata(
+        *object_, {.labels = {{api::kVolumeIdLabel, handle.empty() ? object_->uid : handle}}});
+    if (!labeled && labeled.error().code == Code::kAborted) return look();
+    ASSIGN_OR_RETURN(object_, std::move(labeled));
+    return false;
   }
 
   IsDone wait() {
@@ -118,6 +137,9 @@ class Creation {
 
   // Removes the object of this call, unless it has changed: then it may have a volume after all.
   IsDone give_up(Error failure) {
+    if (has_volume(*object_)) {
+      ASSIGN_OR_RETURN(object_, confirm_deletion(store_, *object_, waiter_));
+    }
     const auto removed = store_.remove(*object_, DeleteMode::kIfUnchanged);
     if (!removed && removed.error().code == Code::kAborted) return look();
     if (!removed && removed.error().code != Code::kNotFound)

@@ -11,6 +11,7 @@
 
 #include "csi_controller/service/placement.hpp"
 #include "lib/api/names.hpp"
+#include "lib/api/persistent_volume_record.hpp"
 #include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
 
@@ -212,6 +213,32 @@ std::string source_of(const VolumeRequest& request) {
   return request.source ? request.source->key.name : std::string{};
 }
 
+Status check_content(const std::string& existing, const std::string& requested) {
+  if (existing.empty() || requested == existing || requested == api::kBlockContent) return {};
+  if (existing == api::kBlockContent)
+    return fail(Code::kInvalidArgument,
+                "the source is a raw block volume, and lvmd does not mount the bytes that a pod "
+                "wrote: set volumeMode: Block in the claim")
+        .about("volume_capabilities", "mount");
+  if (requested.empty()) return {};
+  return fail(Code::kInvalidArgument,
+              "the source has the file system {0}, but the StorageClass requests {1}: use a "
+              "StorageClass with csi.storage.k8s.io/fstype: {0}",
+              existing, requested)
+      .because(reason::kInvalidFileSystem)
+      .about("volume_capability.mount.fs_type", requested);
+}
+
+std::string source_content(const VolumeRequest& request) {
+  return request.source ? annotation_of(*request.source, api::kContentAnnotation) : std::string{};
+}
+
+api::StringMap initial_annotations(const std::string& content) {
+  api::StringMap annotations{{api::kProtectedAnnotation, "true"}};
+  if (!content.empty()) annotations[api::kContentAnnotation] = content;
+  return annotations;
+}
+
 std::string class_for(const VolumeRequest& request) {
   const std::string& requested = request.parameters.device_class;
   if (!requested.empty() || can_use_any_node(request)) return requested;
@@ -234,10 +261,6 @@ Result<std::string> object_name(const std::string& name, std::string_view field)
         .because(reason::kInvalidName)
         .about(field, name);
   return lower;
-}
-
-bool is_snapshot(const LogicalVolume& object) {
-  return !object.spec.source.empty() && object.spec.access_type == kReadOnly;
 }
 
 Quantity size_of(const LogicalVolume& object) {
@@ -264,6 +287,7 @@ Status check_source(const VolumeRequest& request) {
                 encrypted ? "not encrypted" : "encrypted",
                 encrypted ? "encrypted" : "not encrypted")
         .about("parameters", kEncrypted);
+  RETURN_IF_ERROR(check_content(source_content(request), request.content));
   if (can_use_any_node(request)) return {};
   const std::string& requested = request.parameters.device_class;
   const std::string& existing = request.source->spec.device_class;
@@ -286,7 +310,9 @@ NewObject desired_volume(const VolumeRequest& request, const std::string& node, 
                .device_class = class_for(request),
                .lvcreate_option_class = request.parameters.lvcreate_option_class,
                .source = source,
-               .access_type = source.empty() ? std::string{} : std::string{kReadWrite}}};
+               .access_type = source.empty() ? std::string{} : std::string{kReadWrite}},
+      .annotations =
+          initial_annotations(request.content.empty() ? source_content(request) : request.content)};
   if (request.parameters.encrypted) object.spec.encryption = feature::kLuks2;
   object.spec.mkfs_option_class = request.parameters.mkfs_option_class;
   if (!request.parameters.io_limits.is_unlimited())
@@ -298,14 +324,16 @@ NewObject desired_volume(const VolumeRequest& request, const std::string& node, 
 
 NewObject desired_snapshot(const SnapshotRequest& request) {
   const LogicalVolume& source = request.source;
-  NewObject object{.key = request.key,
-                   .spec = {.name = request.key.name,
-                            .node_name = source.spec.node_name,
-                            .size = api::format_quantity(size_of(source)),
-                            .device_class = source.spec.device_class,
-                            .source = source.key.name,
-                            .access_type = std::string{kReadOnly},
-                            .encryption = source.spec.encryption}};
+  NewObject object{
+      .key = request.key,
+      .spec = {.name = request.key.name,
+               .node_name = source.spec.node_name,
+               .size = api::format_quantity(size_of(source)),
+               .device_class = source.spec.device_class,
+               .source = source.key.name,
+               .access_type = std::string{kReadOnly},
+               .encryption = source.spec.encryption},
+      .annotations = initial_annotations(annotation_of(source, api::kContentAnnotation))};
   object.annotations[kSourceVolumeAnnotation] = source.status.volume_id;
   if (request.is_online) object.annotations[kSnapshotModeAnnotation] = kOnlineMode;
   return object;

@@ -71,12 +71,6 @@ struct VolumeParameters {
 // to a repository (docs/internals/reconciler.md, section 12). Fails like parse_volume_parameters().
 [[nodiscard]] Result<bool> wants_online_snapshot(const ParameterMap& parameters);
 
-// The annotations of a snapshot's object: the volume ID of its source, and "online" for an online
-// snapshot. ListSnapshots needs them after the source is deleted.
-inline constexpr const char* kSourceVolumeAnnotation = "lvmd.io/source-volume";
-inline constexpr const char* kSnapshotModeAnnotation = "lvmd.io/snapshot-mode";
-inline constexpr const char* kOnlineMode = "online";
-
 // The values of spec.accessType.
 inline constexpr std::string_view kReadOnly = "ro";
 inline constexpr std::string_view kReadWrite = "rw";
@@ -86,6 +80,8 @@ struct NewObject {
   api::Key key{};
   api::VolumeSpec spec{};
   api::StringMap annotations{};
+  // The ID of the existing volume that the object takes over, or empty.
+  std::string imported_id{};
 };
 
 // Converts the name of a volume or snapshot to a lowercase object name, as TopoLVM does. Returns
@@ -105,6 +101,8 @@ struct VolumeRequest {
   bool prefers_first = false;
   // In bytes, for a volume without a source.
   std::int64_t minimum_size = 0;
+  // api::kBlockContent, the type of the file system, or empty for any file system.
+  std::string content{};
 };
 
 // A validated CreateSnapshot request.
@@ -113,9 +111,6 @@ struct SnapshotRequest {
   api::LogicalVolume source{};
   bool is_online = false;
 };
-
-// An object is a snapshot if it has a source and is read-only. Every other object is a volume.
-[[nodiscard]] bool is_snapshot(const api::LogicalVolume& object);
 
 // Returns the actual size, or the requested size until the node reports one.
 [[nodiscard]] api::Quantity size_of(const api::LogicalVolume& object);
@@ -127,8 +122,8 @@ struct SnapshotRequest {
 // Applies wanted_size() to the request.
 [[nodiscard]] Result<api::Quantity> size_for(const VolumeRequest& request);
 
-// Returns InvalidArgument if a clone requests a different device class than its source has, or if
-// only one of the volume and its source is encrypted.
+// Returns InvalidArgument if a clone requests a different device class than its source has, if
+// only one of the volume and its source is encrypted, or if no pod could mount the copy [C-KEEP-4].
 [[nodiscard]] Status check_source(const VolumeRequest& request);
 
 [[nodiscard]] NewObject desired_volume(const VolumeRequest& request, const std::string& node,

@@ -14,6 +14,7 @@ controller_service = static_library(
   'object_feed.cpp',
   'object_summary.cpp',
   'placement.cpp',
+  'protection.cpp',
   'requests.cpp',
   'responses.cpp',
   'waiter.cpp',

@@ -38,10 +38,24 @@ void NodeCache::replace(Nodes nodes) {
     if (!node.name.empty()) by_label_.emplace(node.name, &node);
 }
 
+const StorageNode* NodeCache::with_label(std::string_view name) const {
+  const auto [begin, end] = by_label_.equal_range(name);
+  if (begin == end) return nullptr;
+  const auto misnamed =
+      std::find_if(begin, end, [](const auto& one) { return !one.second->problem.empty(); });
+  return (misnamed == end ? begin : misnamed)->second;
+}
+
+std::string NodeCache::why_unserved(const std::string& name) const {
+  const std::lock_guard lock{mutex_};
+  const StorageNode* const found = with_label(name);
+  return found == nullptr || nodes_.contains(name) ? std::string{} : found->problem;
+}
+
 std::optional<StorageNode> NodeCache::find(const std::string& name) const {
   const std::lock_guard lock{mutex_};
-  const auto found = by_label_.find(name);
-  return found == by_label_.end() ? std::nullopt : std::optional{*found->second};
+  const StorageNode* const found = with_label(name);
+  return found == nullptr ? std::nullopt : std::optional{*found};
 }
 
 std::size_t NodeCache::size() const {
@@ -51,7 +65,8 @@ std::size_t NodeCache::size() const {
 
 void NodeCache::for_each(const std::function<void(const StorageNode&)>& visit) const {
   const std::lock_guard lock{mutex_};
-  for (const auto& [name, node] : by_label_) visit(*node);
+  for (const auto& [name, node] : by_label_)
+    if (node == with_label(name)) visit(*node);
 }
 
 std::map<std::string, NodeCache::Time> NodeCache::track_absence(

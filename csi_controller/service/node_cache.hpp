@@ -20,6 +20,8 @@ struct StorageNode {
   std::string name{};
   // The free bytes by device class. The default class has the key kDefaultClass.
   std::map<std::string, std::int64_t, std::less<>> capacities{};
+  // Set if the label is not the name of the Node. It then has no capacities [C-KUBE-3].
+  std::string problem{};
 
   friend bool operator==(const StorageNode&, const StorageNode&) = default;
 };
@@ -39,11 +41,15 @@ class NodeCache {
   void erase(const std::string& object_name);
   void replace(Nodes nodes);
 
-  // These three cover only the Nodes that have the topology label.
+  // These three cover only the Nodes that have the topology label. Of several with the same label,
+  // find() and for_each() use one with a problem, because a pod can be scheduled to each.
   [[nodiscard]] std::optional<StorageNode> find(const std::string& name) const;
   [[nodiscard]] std::size_t size() const;
   // Visits the nodes in the order of their names. `visit` must not use the cache.
   void for_each(const std::function<void(const StorageNode&)>& visit) const;
+
+  // Returns the problem of the label `name` if no Node has that name, and "" otherwise.
+  [[nodiscard]] std::string why_unserved(const std::string& name) const;
 
   // Returns those of `names` that no Node has as its name or label, each with the `now` of the
   // first call that returned it. That time restarts if such a Node appears, however briefly, if a
@@ -54,6 +60,7 @@ class NodeCache {
   [[nodiscard]] std::size_t absent_count() const;
 
  private:
+  [[nodiscard]] const StorageNode* with_label(std::string_view name) const;
   void remove(const std::string& object_name);
 
   mutable std::mutex mutex_;

@@ -104,13 +104,14 @@ Status NodeCleanup::release(const std::string& node, const std::string& name) {
   RETURN_IF_ERROR(store_.remove_finalizer(object));
   log::notice(fmt::format(
       "released LogicalVolume {} of the deleted node {}; if the node returns, it keeps the LV {}",
-      name, node, object.uid));
+      name, node, object.volume_id()));
   return {};
 }
 
 Status NodeCleanup::delete_volume(const std::string& node, const std::string& name) {
   ASSIGN_OR_RETURN(const auto object, store_.read(name));
   if (object.spec.node_name != node) return {};
+  if (!has_volume(object) && (object.is_imported() || object.lacks_volume_id)) return {};
   // No client has received a handle, so no client will ever delete this object.
   if (object.status.volume_id.empty()) {
     RETURN_IF_ERROR(store_.remove(object, DeleteMode::kIfUnchanged));
@@ -126,7 +127,8 @@ Status NodeCleanup::delete_volume(const std::string& node, const std::string& na
   // a policy protects.
   if (!api::is_abandoned(object)) {
     RETURN_IF_ERROR(store_.delete_claim(volume.claim, DryRun::kYes));
-    RETURN_IF_ERROR(store_.abandon(object));
+    RETURN_IF_ERROR(store_.set_metadata(
+        object, {.annotations = {{std::string{api::kAbandonAnnotation}, "true"}}}));
   }
   RETURN_IF_ERROR(store_.delete_claim(volume.claim, DryRun::kNo));
   log::notice(

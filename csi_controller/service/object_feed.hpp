@@ -78,7 +78,7 @@ class ObjectFeed {
   void stop();
 
   [[nodiscard]] std::optional<ObjectSummary> get(const std::string& name) const;
-  // Returns the objects whose UID or status.volumeID is `handle`.
+  // Returns the objects whose UID or volume ID is `handle`.
   [[nodiscard]] std::vector<ObjectSummary> with_handle(const std::string& handle) const;
   // Returns the first `limit` selected objects whose names follow `after`, sorted by name. Omits
   // an object that has no status.volumeID, or whose ID is the UID of another object [C-OBJ-3].

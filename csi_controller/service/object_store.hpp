@@ -11,6 +11,7 @@
 #include "csi_controller/service/node_cache.hpp"
 #include "csi_controller/service/object_feed.hpp"
 #include "lib/api/logical_volume.hpp"
+#include "lib/api/persistent_volume_record.hpp"
 #include "lib/base/result.hpp"
 
 namespace lvmd::controller {
@@ -37,6 +38,15 @@ struct PersistentVolumeSpec {
   std::string handle{};
   std::string reclaim_policy{};
   ClaimReference claim{};
+  // Empty unless the node affinity names exactly one node.
+  std::string node{};
+  api::PersistentVolumeRecord record{};
+};
+
+// The keys to set. All others stay.
+struct MetadataChange {
+  api::StringMap labels{};
+  api::StringMap annotations{};
 };
 
 // Thread-safe. Requests return Unavailable if the API server is unreachable or overloaded; a write
@@ -62,8 +72,8 @@ class ObjectStore {
 
   // Reads the object from the API server. Returns NotFound if it does not exist.
   [[nodiscard]] virtual Result<api::LogicalVolume> read(const std::string& name) = 0;
-  // Reads the objects whose status.volumeID is `handle` from the API server. Never returns a
-  // partial list.
+  // Reads the objects whose status.volumeID, or else whose label, is `handle` from the API server.
+  // Never returns a partial list.
   [[nodiscard]] virtual Result<std::vector<api::LogicalVolume>> read_by_handle(
       const std::string& handle) = 0;
 
@@ -74,11 +84,15 @@ class ObjectStore {
   // Returns true if the scheduler has selected a node for the claim "NAMESPACE/NAME".
   [[nodiscard]] virtual Result<bool> has_selected_node(const std::string& claim) = 0;
 
+  // Searches all PersistentVolumes for one that has the handle, and prefers one with a claim.
+  [[nodiscard]] virtual Result<std::optional<PersistentVolumeSpec>> find_persistent_volume(
+      const std::string& handle) = 0;
+
   // Returns the CSI handle in the object's PersistentVolume or VolumeSnapshotContent, or an empty
   // string. It is more trustworthy than status.volumeID, because a node cannot write it.
   [[nodiscard]] virtual Result<std::string> recorded_handle(const api::LogicalVolume& object) = 0;
 
-  // Returns AlreadyExists if the name is taken.
+  // Uses the API group of the driver. Returns AlreadyExists if the name is taken.
   [[nodiscard]] virtual Result<api::LogicalVolume> create(const NewObject& object) = 0;
 
   // Sets spec.size. A new `timestamp` makes the node retry even if the size is unchanged. Returns
@@ -96,10 +110,11 @@ class ObjectStore {
   [[nodiscard]] virtual Result<ObjectOrDeleted> remove(const api::LogicalVolume& object,
                                                        DeleteMode removal) = 0;
 
-  // These two remove the reconciler's finalizer, and set api::kAbandonAnnotation. They fail like
+  // These two remove the reconciler's finalizer, and set labels and annotations. They fail like
   // set_size().
   [[nodiscard]] virtual Status remove_finalizer(const api::LogicalVolume& object) = 0;
-  [[nodiscard]] virtual Status abandon(const api::LogicalVolume& object) = 0;
+  [[nodiscard]] virtual Result<api::LogicalVolume> set_metadata(const api::LogicalVolume& object,
+                                                                const MetadataChange& change) = 0;
 
   // Returns NotFound if the claim does not exist, and Aborted if it has another UID.
   [[nodiscard]] virtual Status delete_claim(const ClaimReference& claim, DryRun dry_run) = 0;

@@ -6,11 +6,6 @@
 namespace lvmd::controller {
 namespace {
 
-std::string annotation_of(const api::LogicalVolume& object, const char* name) {
-  const auto found = object.annotations.find(name);
-  return found == object.annotations.end() ? std::string{} : found->second;
-}
-
 bool is_ready_to_use(const api::LogicalVolume& snapshot) {
   if (snapshot.status.volume_id.empty()) return false;
   const auto& backup = snapshot.status.snapshot;
@@ -21,16 +16,26 @@ bool is_ready_to_use(const api::LogicalVolume& snapshot) {
 
 }  // namespace
 
+std::size_t hash_record(const std::string& claim, const std::string& record) {
+  return std::hash<std::string>{}(claim + " " + record);
+}
+
 ObjectSummary summarize(const api::LogicalVolume& object) {
-  const std::string& handle = object.status.volume_id;
-  ObjectSummary summary{.name = object.key.name,
-                        .uid = object.uid,
-                        .foreign_handle = handle == object.uid ? std::string{} : handle,
-                        .node = object.spec.node_name,
-                        .size = size_of(object),
-                        .is_created = !handle.empty(),
-                        .is_being_deleted = object.removal_wanted,
-                        .has_finalizer = object.has_finalizer};
+  const std::string& handle = has_volume(object) ? object.status.volume_id : object.volume_id();
+  ObjectSummary summary{
+      .name = object.key.name,
+      .uid = object.uid,
+      .foreign_handle = handle == object.uid ? std::string{} : handle,
+      .node = object.spec.node_name,
+      .size = size_of(object),
+      .is_created = has_volume(object),
+      .is_being_deleted = object.removal_wanted,
+      .has_finalizer = object.has_finalizer,
+      .is_imported = object.is_imported(),
+      .lacks_volume_id = object.lacks_volume_id,
+      .has_protection_annotation = object.annotations.contains(api::kProtectedAnnotation),
+      .record_hash = hash_record(annotated_claim(object),
+                                 annotation_of(object, api::kPersistentVolumeAnnotation))};
   if (const auto* const ready = api::find_condition(object.status.conditions, api::kReadyType);
       ready != nullptr && ready->status == api::kFalse)
     summary.problem = std::make_shared<ObjectSummary::Problem>(

@@ -36,7 +36,7 @@ struct ObjectSummary {
 
   std::string name{};
   std::string uid{};
-  // status.volumeID if it is not the UID, as in an object from a backup of the cluster.
+  // The volume ID if it is not the UID, as in an object from a backup of the cluster.
   std::string foreign_handle{};
   std::string node{};
   // The actual size, or the requested size until the node reports one.
@@ -46,11 +46,19 @@ struct ObjectSummary {
   bool is_being_deleted = false;
   // True if the object has the reconciler's finalizer.
   bool has_finalizer = false;
+  bool is_imported = false;
+  bool lacks_volume_id = false;
+  // True if the object has api::kProtectedAnnotation, with any value.
+  bool has_protection_annotation = false;
+  // hash_record() of the annotations for the claim and the PersistentVolume.
+  std::size_t record_hash = 0;
   // Null if the volume has no problem.
   std::shared_ptr<const Problem> problem{};
   // Null for a volume.
   std::shared_ptr<const Snapshot> snapshot{};
 };
+
+[[nodiscard]] std::size_t hash_record(const std::string& claim, const std::string& record);
 
 [[nodiscard]] ObjectSummary summarize(const api::LogicalVolume& object);
 

@@ -45,6 +45,7 @@ std::optional<std::int64_t> capacity_of(const StorageNode& node, std::string_vie
 }
 
 Status check_features(const StorageNode& node, Features features) {
+  if (!node.problem.empty()) return fail(Code::kFailedPrecondition, "{}", node.problem);
   for (const std::string_view name : features)
     if (!node.capacities.contains(fmt::format("{}{}", kFeatureKey, name)))
       return fail(
@@ -85,7 +86,7 @@ Result<std::string> choose_node(const std::optional<std::vector<std::string>>& p
   std::int64_t most = -1;
   const auto consider = [&](const StorageNode& node) {
     const auto capacity = capacity_of(node, device_class);
-    if (!capacity) return;
+    if (!capacity && node.problem.empty()) return;
     if (auto has_all = check_features(node, features); !has_all) {
       supported = std::move(has_all);
       return;

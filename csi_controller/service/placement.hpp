@@ -23,6 +23,7 @@ namespace lvmd::controller {
 using Features = std::span<const std::string_view>;
 
 // Returns FailedPrecondition, naming the feature, unless the node advertises all [C-ATTR-2].
+// Also fails for a node that has a problem.
 [[nodiscard]] Status check_features(const StorageNode& node, Features features);
 
 // Returns the distinct nodes that the requirement permits, with the preferred ones first, or

@@ -17,17 +17,23 @@ namespace {
 
 using api::LogicalVolume;
 
-Result<LogicalVolume> find_source(const csi_v1::VolumeContentSource& source, ObjectStore& store) {
+Result<LogicalVolume> find_source(const csi_v1::VolumeContentSource& source, ObjectStore& store,
+                                  const CallLimit& limit) {
   if (!source.has_snapshot() && !source.has_volume())
     return fail(Code::kInvalidArgument,
                 "volume_content_source has neither snapshot nor volume: set one");
-  return source.has_snapshot()
-             ? find_snapshot(store, source.snapshot().snapshot_id(), "snapshot_id")
-             : find_volume(store, source.volume().volume_id(), "volume_id");
+  if (source.has_volume()) return require_volume(store, source.volume().volume_id(), limit);
+  ASSIGN_OR_RETURN(auto snapshot, require_snapshot(store, source.snapshot().snapshot_id(), limit));
+  // An older csi-controller, or TopoLVM, has not recorded the content.
+  if (!snapshot.annotations.contains(api::kContentAnnotation))
+    if (const auto origin = store.read(snapshot.spec.source))
+      snapshot.annotations[api::kContentAnnotation] =
+          annotation_of(*origin, api::kContentAnnotation);
+  return snapshot;
 }
 
 Result<VolumeRequest> check(const csi_v1::CreateVolumeRequest& request, ObjectStore& store,
-                            const Driver& driver) {
+                            const Driver& driver, const CallLimit& limit) {
   ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
   RETURN_IF_ERROR(check_capabilities(request.volume_capabilities(), driver));
 
@@ -42,9 +48,10 @@ Result<VolumeRequest> check(const csi_v1::CreateVolumeRequest& request, ObjectSt
                         .parameters = std::move(parameters),
                         .permitted = std::move(permitted),
                         .prefers_first = !request.accessibility_requirements().preferred().empty(),
-                        .minimum_size = minimum_size(request.volume_capabilities())};
+                        .minimum_size = minimum_size(request.volume_capabilities()),
+                        .content = requested_content(request.volume_capabilities())};
   if (request.has_volume_content_source()) {
-    ASSIGN_OR_RETURN(checked.source, find_source(request.volume_content_source(), store));
+    ASSIGN_OR_RETURN(checked.source, find_source(request.volume_content_source(), store, limit));
   }
   RETURN_IF_ERROR(check_source(checked));
   return checked;
@@ -60,7 +67,7 @@ void fill(VolumeStatus& status, const ObjectSummary& object, bool attach_require
 
 Status handle(csi_v1::CreateVolumeRequest& request, csi_v1::CreateVolumeResponse& response,
               ObjectStore& store, const Driver& driver, const CallLimit& limit) {
-  ASSIGN_OR_RETURN(const auto checked, check(request, store, driver));
+  ASSIGN_OR_RETURN(const auto checked, check(request, store, driver, limit));
   // With 5,000 nodes it occupies megabytes, and a hundred calls may wait for their nodes.
   request.clear_accessibility_requirements();
   ASSIGN_OR_RETURN(const auto object, create_volume(store, checked, limit));
@@ -84,7 +91,7 @@ Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
   if (!request.has_capacity_range())
     return fail(Code::kInvalidArgument, "capacity_range is missing: set the new size");
   ASSIGN_OR_RETURN(const auto range, parse_range(request.capacity_range()));
-  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  ASSIGN_OR_RETURN(const auto object, require_volume(store, request.volume_id(), limit));
   if (range.limit != 0 && size_of(object).value > range.limit)
     return fail(Code::kOutOfRange,
                 "the volume has {} bytes, more than capacity_range.limit_bytes {}, and volumes "
@@ -105,7 +112,7 @@ Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
 Status handle(const csi_v1::ControllerModifyVolumeRequest& request, ObjectStore& store,
               const CallLimit& limit) {
   RETURN_IF_ERROR(modified({}, request.mutable_parameters()));
-  ASSIGN_OR_RETURN(auto object, find_volume(store, request.volume_id()));
+  ASSIGN_OR_RETURN(auto object, require_volume(store, request.volume_id(), limit));
   return modify_volume(store, std::move(object), request.mutable_parameters(), limit);
 }
 
@@ -196,13 +203,13 @@ Status handle(const csi_v1::ControllerGetVolumeHealthRequest& request,
 }
 
 Status handle(const csi_v1::ControllerPublishVolumeRequest& request, ObjectStore& store,
-              const Driver& driver) {
+              const Driver& driver, const CallLimit& limit) {
   if (request.node_id().empty())
     return fail(Code::kInvalidArgument, "node_id is empty").about("node_id", request.node_id());
   if (!request.has_volume_capability())
     return fail(Code::kInvalidArgument, "volume_capability is missing");
   RETURN_IF_ERROR(check_capability(request.volume_capability(), driver));
-  ASSIGN_OR_RETURN(const auto object, find_volume(store, request.volume_id()));
+  ASSIGN_OR_RETURN(const auto object, require_volume(store, request.volume_id(), limit));
   if (!store.nodes().find(request.node_id()))
     return fail(Code::kNotFound, "there is no node \"{}\" with this driver", request.node_id())
         .about("node_id", request.node_id());
@@ -251,7 +258,8 @@ Status handle(const csi_v1::CreateSnapshotRequest& request,
               const CallLimit& limit) {
   ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
   ASSIGN_OR_RETURN(const auto is_online, wants_online_snapshot(request.parameters()));
-  ASSIGN_OR_RETURN(auto source, find_volume(store, request.source_volume_id(), "source_volume_id"));
+  ASSIGN_OR_RETURN(auto source,
+                   require_volume(store, request.source_volume_id(), limit, "source_volume_id"));
   const SnapshotRequest checked{.key = {.group = driver.group(), .name = std::move(name)},
                                 .source = std::move(source),
                                 .is_online = is_online};

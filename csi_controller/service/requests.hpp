@@ -40,7 +40,7 @@ namespace lvmd::controller {
                             csi_v1::ControllerGetVolumeHealthResponse& response,
                             ObjectStore& store);
 [[nodiscard]] Status handle(const csi_v1::ControllerPublishVolumeRequest& request,
-                            ObjectStore& store, const Driver& driver);
+                            ObjectStore& store, const Driver& driver, const CallLimit& limit);
 [[nodiscard]] Status handle(const csi_v1::ControllerUnpublishVolumeRequest& request);
 
 [[nodiscard]] Status handle(const csi_v1::CreateSnapshotRequest& request,

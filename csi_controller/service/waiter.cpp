@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/api/condition.hpp"
+#include "lib/api/reason.hpp"
 #include "lib/base/reason.hpp"
 
 namespace lvmd::controller {
@@ -97,7 +98,10 @@ RequestOutcome removal_outcome(const LogicalVolume& object, const LogicalVolume&
   if (deleted != nullptr && deleted->reason == api::camel_case(reason::kRestoreUnderWay))
     return std::unexpected(make_error(Code::kFailedPrecondition, "snapshot {} is in use: {}",
                                       object.key.name, deleted->message));
-  if (!has_new_failure(object, before)) return std::nullopt;
+  // The call has confirmed the deletion since.
+  if (!has_new_failure(object, before) ||
+      is_because(object.status, api::reconciler_reason::kDeletionNotConfirmed))
+    return std::nullopt;
   return std::unexpected(failure_of(object, code_of(object.status)));
 }
 
@@ -134,6 +138,10 @@ Result<ObjectOrDeleted> Waiter::next(const LogicalVolume& current) {
       next_read_ = Clock::now() + kResyncInterval;
       return std::move(*event);
     }
+    // Not a final error, because the request stays in the object.
+    if (const std::string problem = store_.nodes().why_unserved(current.spec.node_name);
+        !problem.empty())
+      return fail(Code::kUnavailable, "{}", problem);
     RETURN_IF_ERROR(check(describe_pending_condition(current)));
     if (Clock::now() < next_read_) continue;
     next_read_ = Clock::now() + kResyncInterval;

@@ -54,7 +54,8 @@ class Waiter {
         next_read_(std::chrono::steady_clock::now() + kResyncInterval) {}
 
   // Waits for the object to change from `current`. Returns DeadlineExceeded at the deadline,
-  // Cancelled if the client cancels, and Unavailable if the store is stopped.
+  // Cancelled if the client cancels, and Unavailable if the store is stopped or the node was
+  // renamed.
   [[nodiscard]] Result<ObjectOrDeleted> next(const api::LogicalVolume& current);
 
   // Checks for the same errors without waiting. `waiting_for` goes into the error message.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/api/logical_volume.hpp"
+#include "lib/api/names.hpp"
 #include "lib/api/quantity.hpp"
 
 namespace lvmd::inline api {
@@ -47,6 +48,19 @@ struct Capacity {
   friend bool operator==(const Capacity&, const Capacity&) = default;
 };
 
+// Fields of VolumeStatus in protos/lvmd/v1/status.proto.
+struct VolumeDetails {
+  bool is_managed = false;
+  bool is_encrypted = false;
+  bool is_read_only = false;
+  // A restore has yet to fill the volume.
+  bool is_incomplete = false;
+  std::string claim{};
+  std::string persistent_volume{};
+
+  friend bool operator==(const VolumeDetails&, const VolumeDetails&) = default;
+};
+
 struct ListedVolume {
   // A device class of the volume. Classes that share a volume group have the same volumes.
   std::string device_class;
@@ -56,9 +70,20 @@ struct ListedVolume {
   Quantity size;
   // The LVM tag that names the reconciler that manages the volume [R-LEDG-6]. May be empty.
   std::string owner{};
+  // Empty if lvmd is too old to report them.
+  std::optional<VolumeDetails> details{};
 
   friend bool operator==(const ListedVolume&, const ListedVolume&) = default;
 };
+
+// The owner tags of the kube store begin with this [R-LEDG-6].
+inline constexpr std::string_view kKubeOwnerPrefix = "kube/";
+
+// False for an LV of the host or of a directory store, which no object may take over [R-IMPORT-2].
+[[nodiscard]] inline bool is_importable(const ListedVolume& volume) {
+  return (volume.owner.empty() || volume.owner.starts_with(kKubeOwnerPrefix)) &&
+         (is_uuid(volume.name) || (volume.details && volume.details->is_managed));
+}
 
 // A configured device class whose volumes lvmd currently cannot list.
 struct UnusableClass {
@@ -94,13 +119,19 @@ struct Inventory {
 // The reference from a LogicalVolume object to its LV.
 struct VolumeReference {
   Key key;
-  // The object's UID, which is also the name of the LV.
-  std::string uid;
+  // The name of the LV.
+  std::string volume_id;
   // The object's spec.deviceClass and spec.vgName.
   std::string device_class;
   std::string vg_name;
   // True if the LV must exist: it was created, is not being removed, and no backup has replaced it.
   bool has_volume = false;
+  // True if the volume ID is not the object's UID, and if such an object has it in its status.
+  bool is_imported = false;
+  bool is_in_status = false;
+  // The values for the LV's tags. Empty if unknown.
+  std::string claim{};
+  std::string persistent_volume{};
 
   friend bool operator==(const VolumeReference&, const VolumeReference&) = default;
 };

@@ -28,21 +28,71 @@ bool is_pending_deletion(const LogicalVolume& volume) {
       fmt::format("{}/pendingdeletion", to_string(volume.key.group)));
 }
 
+std::string annotation_of(const LogicalVolume& volume, std::string_view key) {
+  const auto found = volume.annotations.find(std::string{key});
+  return found == volume.annotations.end() ? std::string{} : found->second;
+}
+
+std::string label_of(const LogicalVolume& volume, std::string_view key) {
+  const auto found = volume.labels.find(std::string{key});
+  return found == volume.labels.end() ? std::string{} : found->second;
+}
+
 bool is_abandoned(const LogicalVolume& volume) {
-  const auto found = volume.annotations.find(std::string{kAbandonAnnotation});
-  return found != volume.annotations.end() && found->second == "true";
+  return annotation_of(volume, kAbandonAnnotation) == "true";
 }
 
 std::string retry_request(const LogicalVolume& volume) {
-  const auto found = volume.annotations.find(std::string{kRetryAnnotation});
-  return found == volume.annotations.end() ? std::string{}
-                                           : truncate_text(found->second, kStatusFieldBytes);
+  return truncate_text(annotation_of(volume, kRetryAnnotation), kStatusFieldBytes);
 }
 
 std::string annotated_claim(const LogicalVolume& volume) {
-  const auto found = volume.annotations.find(std::string{kClaimAnnotation});
-  return found != volume.annotations.end() && is_claim(found->second) ? found->second
-                                                                      : std::string{};
+  const std::string claim = annotation_of(volume, kClaimAnnotation);
+  return is_claim(claim) ? claim : std::string{};
+}
+
+bool is_snapshot(const LogicalVolume& object) {
+  return !object.spec.source.empty() && object.spec.access_type == "ro";
+}
+
+bool is_protected(const LogicalVolume& volume) {
+  // A manifest that has left the directory store could not be annotated any more.
+  if (volume.resource_version.empty()) return false;
+  if (volume.annotations.contains(kProtectedAnnotation))
+    return annotation_of(volume, kProtectedAnnotation) != "false";
+  // An older csi-controller created it, and the reconciler may start before the newer one.
+  const std::string& name = volume.key.name;
+  return is_uuid(name.substr(name.find('-') + 1)) &&
+         (!annotated_claim(volume).empty() || volume.annotations.contains(kSourceVolumeAnnotation));
+}
+
+bool needs_confirmation(const LogicalVolume& volume) {
+  return is_protected(volume) && (has_volume(volume) || volume.is_imported()) &&
+         annotation_of(volume, kDestroyAnnotation) != volume.uid;
+}
+
+std::string to_string(const BackupReference& backup) {
+  return fmt::format("{}/{},{}", backup.storage.namespace_name, backup.storage.name, backup.claim);
+}
+
+std::optional<BackupReference> backup_of(const LogicalVolume& volume) {
+  std::string text = annotation_of(volume, kBackupAnnotation);
+  if (const auto& snapshot = volume.status.snapshot; snapshot && !snapshot->repository.empty()) {
+    if (!is_written_by_lvmd(*snapshot) || snapshot->operation == Operation::kRestore)
+      return std::nullopt;
+    const std::string& path = snapshot->repository;
+    text =
+        to_string(BackupReference{.storage = snapshot->storage,
+                                  .claim = path.substr(path.rfind('/', path.rfind('/') - 1) + 1)});
+  }
+  const std::size_t comma = text.find(',');
+  if (!may_have_snapshot_class(volume) || comma == std::string::npos ||
+      !is_claim(text.substr(0, comma)) || !is_claim(text.substr(comma + 1)))
+    return std::nullopt;
+  const std::size_t slash = text.find('/');
+  return BackupReference{.storage = {.namespace_name = text.substr(0, slash),
+                                     .name = text.substr(slash + 1, comma - slash - 1)},
+                         .claim = text.substr(comma + 1)};
 }
 
 bool has_volume(const LogicalVolume& volume) {

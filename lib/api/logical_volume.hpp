@@ -113,7 +113,7 @@ struct VolumeStatus {
 
 struct LogicalVolume {
   Key key;
-  // The UID is also the name of the LV [R-OBJ-3]. Empty until the directory store has assigned it.
+  // Empty until the directory store has assigned it.
   std::string uid;
   std::string resource_version;
   // metadata.generation, or 0 if the store has no generations.
@@ -142,6 +142,14 @@ struct LogicalVolume {
   std::string restore_from;
   // Set if the object is invalid and cannot be reconciled.
   std::optional<Error> defect;
+  // The volume ID if it is not the UID, because the object names an existing volume [R-IMPORT-1].
+  std::string imported_id;
+  // True if the object seems to come from a backup that has lost its volume ID [R-IMPORT-4].
+  bool lacks_volume_id = false;
+
+  [[nodiscard]] bool is_imported() const { return !imported_id.empty(); }
+  // The CSI handle, the name of the LV, and the ID of the backup [R-OBJ-3].
+  [[nodiscard]] const std::string& volume_id() const { return is_imported() ? imported_id : uid; }
 
   friend bool operator==(const LogicalVolume&, const LogicalVolume&) = default;
 };
@@ -160,8 +168,50 @@ inline constexpr std::string_view kRestoreFromAnnotation = "lvmd.io/restore-from
 inline constexpr std::string_view kDeviceClassAnnotation = "lvmd.io/device-class";
 // A new value requests a retry of a failed backup, restore or backup deletion [R-ONLINE-6].
 inline constexpr std::string_view kRetryAnnotation = "lvmd.io/retry-requested-at";
-// "NAMESPACE/NAME" of the PersistentVolumeClaim for which the object was created [C-OBJ-7].
+// "NAMESPACE/NAME" of the PersistentVolumeClaim of the volume [C-OBJ-7].
 inline constexpr std::string_view kClaimAnnotation = "lvmd.io/claim";
+
+// The volume ID. Unlike the UID and the status, it survives a restore of the object [R-IMPORT-1].
+inline constexpr const char* kVolumeIdLabel = "lvmd.io/volume-id";
+// The data of a protected object is removed only if kDestroyAnnotation is its UID [R-DELETE-6].
+inline constexpr const char* kProtectedAnnotation = "lvmd.io/protected";
+inline constexpr const char* kDestroyAnnotation = "lvmd.io/destroy";
+// A BackupReference [R-IMPORT-5].
+inline constexpr const char* kBackupAnnotation = "lvmd.io/backup";
+// A PersistentVolumeRecord [C-KEEP-2].
+inline constexpr const char* kPersistentVolumeAnnotation = "lvmd.io/persistent-volume";
+// kBlockContent, or the type of the file system [C-KEEP-4].
+inline constexpr const char* kContentAnnotation = "lvmd.io/volume-content";
+// The annotations of a snapshot's object: the volume ID of its source, and kOnlineMode for an
+// online snapshot. ListSnapshots needs them after the source is deleted.
+inline constexpr const char* kSourceVolumeAnnotation = "lvmd.io/source-volume";
+inline constexpr const char* kSnapshotModeAnnotation = "lvmd.io/snapshot-mode";
+
+// Both return an empty string if the object has no such key.
+[[nodiscard]] std::string annotation_of(const LogicalVolume& volume, std::string_view key);
+[[nodiscard]] std::string label_of(const LogicalVolume& volume, std::string_view key);
+
+// An object is a snapshot if it has a source and is read-only. Every other object is a volume.
+[[nodiscard]] bool is_snapshot(const LogicalVolume& object);
+
+// True for the object of a claim or a VolumeSnapshot [R-DELETE-6].
+[[nodiscard]] bool is_protected(const LogicalVolume& volume);
+
+// True if a deletion of the object must not remove its data yet [R-DELETE-6].
+[[nodiscard]] bool needs_confirmation(const LogicalVolume& volume);
+
+// Names the repository of a backup: a SnapshotBackupStorage, and a claim as "NAMESPACE/NAME".
+struct BackupReference {
+  LocationName storage;
+  std::string claim;
+};
+
+// Returns "NAMESPACE/STORAGE,NAMESPACE/CLAIM".
+[[nodiscard]] std::string to_string(const BackupReference& backup);
+
+// Reads status.snapshot if it has a repository, and kBackupAnnotation otherwise. Returns nullopt if
+// no backup of the object can have started.
+[[nodiscard]] std::optional<BackupReference> backup_of(const LogicalVolume& volume);
 
 // True if the pendingdeletion annotation tells the reconciler to ignore the object [R-OBJ-5].
 [[nodiscard]] bool is_pending_deletion(const LogicalVolume& volume);

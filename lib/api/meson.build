@@ -7,6 +7,7 @@ api = static_library(
   'csi_lifecycle.cpp',
   'logical_volume.cpp',
   'names.cpp',
+  'persistent_volume_record.cpp',
   'quantity.cpp',
   'snapshot_class.cpp',
   'text_limit.cpp',

@@ -2,6 +2,7 @@
 
 #include <sys/random.h>
 
+#include <cctype>
 #include <cerrno>
 #include <cstdint>
 
@@ -60,6 +61,15 @@ bool is_object_name(std::string_view text) {
     if (dot == text.size()) return true;
     text.remove_prefix(dot + 1);
   }
+}
+
+bool is_label_value(std::string_view text) {
+  constexpr std::size_t kMaxValueLength = 63;
+  const auto is_plain = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; };
+  return !text.empty() && text.size() <= kMaxValueLength && is_plain(text.front()) &&
+         is_plain(text.back()) && std::ranges::all_of(text, [&](char c) {
+           return is_plain(c) || c == '-' || c == '_' || c == '.';
+         });
 }
 
 bool is_claim(std::string_view text) {

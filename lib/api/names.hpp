@@ -25,6 +25,9 @@ inline constexpr std::size_t kMaxObjectNameLength = 253;
 // PersistentVolumes and CSIDrivers. Such a name is never "." or "..", and contains no '/'.
 [[nodiscard]] bool is_object_name(std::string_view text);
 
+// True if the text is not empty, and the API server accepts it as the value of a label.
+[[nodiscard]] bool is_label_value(std::string_view text);
+
 // True for "NAMESPACE/NAME" if the API server accepts both parts for a PersistentVolumeClaim.
 [[nodiscard]] bool is_claim(std::string_view text);
 

@@ -9,8 +9,9 @@ namespace lvmd::inline api::reconciler_reason {
 // Values of Error::reason. "Source" is the object to copy or restore from, and "storage" is a
 // SnapshotBackupStorage.
 inline constexpr std::string_view kLvmdUnreachable = "LVMD_UNREACHABLE";
-// status.volumeID names the volume of another object.
+// The object names a volume that it may not take over.
 inline constexpr std::string_view kForeignVolumeId = "FOREIGN_VOLUME_ID";
+inline constexpr std::string_view kDeletionNotConfirmed = "DELETION_NOT_CONFIRMED";
 inline constexpr std::string_view kInvalidAccessType = "INVALID_ACCESS_TYPE";
 inline constexpr std::string_view kInvalidSource = "INVALID_SOURCE";
 inline constexpr std::string_view kNoSourceObject = "NO_SOURCE_OBJECT";

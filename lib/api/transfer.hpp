@@ -72,7 +72,7 @@ struct SnapshotStatus {
   LocationName storage{};
   // The ID of the restic snapshot.
   std::string snapshot_id{};
-  // The UID of the object that requested the backup.
+  // The volume ID of the object that requested the backup.
   std::string backup_id{};
   // The format of the stored data.
   std::string version{};
@@ -94,7 +94,7 @@ inline constexpr std::string_view kBackupFormatVersion = "lvmd.v1";
 // names its repository and snapshot [R-ONLINE-13].
 [[nodiscard]] bool is_restorable_backup(const SnapshotStatus& snapshot);
 
-// Identifies a transfer in lvmd. `id` is the UID of the LogicalVolume.
+// Identifies a transfer in lvmd. `id` is the volume ID of the LogicalVolume.
 struct TransferName {
   Operation operation = Operation::kBackup;
   std::string id{};
@@ -103,6 +103,16 @@ struct TransferName {
 };
 
 enum class TransferPhase : std::uint8_t { kPending, kRunning, kSucceeded, kFailed, kCancelled };
+
+// A backup that lvmd has found in a repository.
+struct StoredBackup {
+  std::string snapshot_id{};
+  // Without the header of an encrypted volume.
+  std::int64_t size_bytes = 0;
+  bool is_encrypted = false;
+
+  friend bool operator==(const StoredBackup&, const StoredBackup&) = default;
+};
 
 // The state of a transfer as lvmd reports it.
 struct Transfer {
@@ -114,6 +124,8 @@ struct Transfer {
   std::optional<std::chrono::system_clock::time_point> start_time{};
   std::optional<std::chrono::system_clock::time_point> completion_time{};
   std::string snapshot_id{};
+  // The backup that a check was asked for, if it exists.
+  std::optional<StoredBackup> backup{};
 
   friend bool operator==(const Transfer&, const Transfer&) = default;
 };

@@ -79,6 +79,17 @@ std::vector<ClassVolumeGroup> usable_classes(const v1::ListVolumesResponse& all,
   return classes;
 }
 
+std::optional<VolumeDetails> details_of(const v1::OwnedVolume& volume) {
+  if (!volume.has_status()) return std::nullopt;
+  const v1::VolumeStatus& status = volume.status();
+  return VolumeDetails{.is_managed = status.managed(),
+                       .is_encrypted = status.encrypted(),
+                       .is_read_only = status.read_only(),
+                       .is_incomplete = !status.restore().empty(),
+                       .claim = status.claim(),
+                       .persistent_volume = status.persistent_volume()};
+}
+
 Inventory to_inventory(const v1::ListVolumesResponse& all) {
   Inventory inventory{.classes = {}, .volumes = {}, .is_complete = true};
   for (const v1::ClassState& state : all.classes()) {
@@ -94,7 +105,8 @@ Inventory to_inventory(const v1::ListVolumesResponse& all) {
                                  .name = volume.name(),
                                  .path = volume.path(),
                                  .size = Quantity{volume.size_bytes()},
-                                 .owner = volume.owner()});
+                                 .owner = volume.owner(),
+                                 .details = details_of(volume)});
   for (const v1::GroupCondition& group : all.group_conditions())
     inventory.groups[group.volume_group()] = {.is_serving = group.serving(),
                                               .degraded_volumes = group.degraded_volumes(),
@@ -233,9 +245,12 @@ class LvmdClient final : public VolumeService {
                                         &v1::VolumeService::Stub::SetIoLimits, request)));
   }
 
-  Status set_owner(const VolumeName& volume, const std::string& owner) override {
+  Status set_owner(const VolumeName& volume, const std::string& owner, const std::string& claim,
+                   const std::string& persistent_volume) override {
     auto request = make_volume_request<v1::SetOwnerRequest>(volume);
     request.set_owner(owner);
+    request.set_claim(claim);
+    request.set_persistent_volume(persistent_volume);
     return status_of(lvmd_.call(*owners_, &Owners::SetOwner, request));
   }
 
@@ -348,7 +363,8 @@ namespace {
 VolumeUses to_uses(const v1::VolumesInUse& message) {
   VolumeUses uses{.csi_driver = message.csi_driver()};
   for (const v1::VolumeInUse& volume : message.volumes()) {
-    // The name is the UID of one object. If two volume groups have it, the CSI driver refuses both.
+    // The name is the volume ID of one object. If two volume groups have it, the CSI driver refuses
+    // both.
     VolumeUse& use = uses.volumes[volume.name()];
     use.staged = use.staged || volume.staged();
     use.publications += volume.publications();

@@ -2,6 +2,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/features.hpp"
 #include "lib/client/connection.hpp"
 #include "lib/client/lvmd_client.hpp"
 #include "lvmd/v1/transfer.grpc.pb.h"
@@ -66,6 +67,12 @@ Transfer transfer_from(const v1::Transfer& proto) {
                                    .transient = proto.error().transient()};
   if (proto.has_start_time()) transfer.start_time = time_from(proto.start_time());
   if (proto.has_completion_time()) transfer.completion_time = time_from(proto.completion_time());
+  for (const v1::Backup& backup : proto.backups())
+    transfer.backup = {
+        .snapshot_id = backup.snapshot_id(),
+        .size_bytes = static_cast<std::int64_t>(
+            backup.size_bytes() - (backup.encrypted() ? feature::kLuksHeaderBytes : 0)),
+        .is_encrypted = backup.encrypted()};
   return transfer;
 }
 
@@ -104,9 +111,12 @@ class TransferClient final : public TransferService {
     return fail(Code::kInternal, "unknown transfer operation");
   }
 
-  Result<Transfer> check(const std::string& id, const RepositoryAccess& repository) override {
+  Result<Transfer> check(const std::string& id, const RepositoryAccess& repository,
+                         const std::string& backup_id) override {
     v1::StartCheckRequest message;
     message.set_id(id);
+    message.set_backup_id(backup_id);
+    message.set_list_backups(!backup_id.empty());
     set_repository(message, repository);
     auto last = call(&Stub::StartCheck, message);
     if (!last || has_ended(*last)) return last;

@@ -42,9 +42,10 @@ class TransferService {
                                                const TransferRequest& request) = 0;
 
   // Checks whether the repository is usable and waits for the result. Joins a running check of
-  // `id`.
+  // `id`. If `backup_id` is not empty, also looks for that backup, without reading its data.
   [[nodiscard]] virtual Result<Transfer> check(const std::string& id,
-                                               const RepositoryAccess& repository) = 0;
+                                               const RepositoryAccess& repository,
+                                               const std::string& backup_id = {}) = 0;
 
   // Returns NotFound if lvmd does not know the transfer.
   [[nodiscard]] virtual Result<Transfer> get(const TransferName& name) = 0;

@@ -87,7 +87,10 @@ class VolumeService {
                                              const std::string& limits) = 0;
 
   // Sets the owner tag, or removes it if `owner` is empty. TopoLVM's lvmd returns Unimplemented.
-  [[nodiscard]] virtual Status set_owner(const VolumeName& volume, const std::string& owner) = 0;
+  // Also replaces the tags for `claim` and `persistent_volume`, unless they are empty.
+  [[nodiscard]] virtual Status set_owner(const VolumeName& volume, const std::string& owner,
+                                         const std::string& claim = {},
+                                         const std::string& persistent_volume = {}) = 0;
 
   // Returns NotFound if the volume does not exist.
   [[nodiscard]] virtual Status remove(const VolumeName& volume) = 0;

@@ -163,16 +163,20 @@ Result<LogicalVolume> object_from_json(Group group, const json& object) {
   volume.spec = spec_from(member(object, "spec"));
   volume.status = status_from(member(object, "status"));
 
-  const auto label = volume.labels.find(std::string{kCreatedByLabel});
-  if (const auto decided = volume.annotations.find(std::string{kRestoreFromAnnotation});
-      decided != volume.annotations.end())
-    volume.restore_from = decided->second;
+  volume.restore_from = annotation_of(volume, kRestoreFromAnnotation);
   volume.has_finalizer = std::ranges::count(volume.finalizers, finalizer_of(group)) > 0;
   const auto fixed_class = volume.annotations.find(std::string{kDeviceClassAnnotation});
   const bool has_class = fixed_class != volume.annotations.end();
   if (has_class) apply_class(volume, fixed_class->second);
-  volume.has_metadata = volume.has_finalizer && label != volume.labels.end() &&
-                        label->second == kCreatedByValue && (has_class || has_volume(volume));
+  const std::string label = label_of(volume, kVolumeIdLabel);
+  if (const std::string& id = label.empty() ? volume.status.volume_id : label; id != volume.uid)
+    volume.imported_id = id;
+  const bool was_reconciled =
+      volume.has_finalizer && label_of(volume, kCreatedByLabel) == kCreatedByValue;
+  volume.lacks_volume_id = was_reconciled && label.empty() && volume.status == VolumeStatus{};
+  volume.has_metadata = was_reconciled && !label.empty() &&
+                        (has_class || (has_volume(volume) && !volume.is_imported())) &&
+                        (volume.annotations.contains(kBackupAnnotation) || !backup_of(volume));
   // The API server keeps the timestamp and never removes it.
   volume.removal_wanted = !volume.deletion_timestamp.empty();
   volume.removal_begun = volume.removal_wanted;

@@ -8,6 +8,7 @@
 
 #include "lib/api/backoff.hpp"
 #include "lib/base/log.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/watch_event.hpp"
 
@@ -40,6 +41,9 @@ constexpr seconds kWatchIdleTimeout{90};
 constexpr milliseconds kWatchSpread{1'000};
 constexpr milliseconds kListSpread{5'000};
 
+// Claims are served within a minute after an outage of any length [R-KUBE-6].
+constexpr BackoffPolicy kReconnectBackoff{.longest = seconds{30}};
+
 milliseconds random_part_of(milliseconds time) {
   return std::chrono::duration_cast<milliseconds>(time * random_jitter());
 }
@@ -71,10 +75,16 @@ void Reflector::run() {
 }
 
 void Reflector::watch_until_relist() {
+  bool was_interrupted = false;
   while (!stopped()) {
+    Status ended = was_interrupted ? check_version() : Status{};
+    // The revision of a restored etcd may have caught up during an outage [R-KUBE-16].
+    const bool is_outage = !ended && ended.error().code == Code::kUnavailable && failures_ > 0;
+    if (is_outage) return failed("watch", ended.error());
     const auto begin = std::chrono::steady_clock::now();
-    const Status ended = watch();
+    if (ended) ended = watch();
     const auto duration = std::chrono::steady_clock::now() - begin;
+    was_interrupted = !ended || duration < kWatch;
     if (ended && duration >= kFirstRetry) {
       succeeded();
       if (duration < kWatch) pause(random_part_of(kWatchSpread));
@@ -93,6 +103,24 @@ void Reflector::watch_until_relist() {
                         ? make_error(Code::kUnavailable, "the server closed the watch immediately")
                         : ended.error());
   }
+}
+
+// A watch from a future version reports neither changes nor an error [R-KUBE-16].
+Status Reflector::check_version() {
+  ASSIGN_OR_RETURN(
+      const auto body,
+      checked(http_.send({.path = handler_.path() + "?limit=1",
+                          .accept = accepted(handler_, "PartialObjectMetadataList")})));
+  ASSIGN_OR_RETURN(const auto page, parse_list(body));
+  const auto current = parse_number<std::uint64_t>(page.resource_version);
+  const auto known = parse_number<std::uint64_t>(resource_version_);
+  if (!current || !known || *current >= *known) return {};
+  synced_ = false;
+  log::warning(
+      fmt::format("{}: the resourceVersion went back from {} to {}, as after a restore of "
+                  "etcd; listing all objects again",
+                  handler_.name(), *known, *current));
+  return fail(Code::kOutOfRange, "the resourceVersion went back");
 }
 
 Result<std::string> Reflector::checked(Result<HttpResponse> response) {
@@ -182,7 +210,8 @@ void Reflector::failed(const char* what, const Error& error) {
   synced_ = false;
   ++failures_;
   // Retry-After is the same for all nodes, so the jitter comes on top of it.
-  const milliseconds wait = retry_after_ + retry_after(failures_, random_jitter());
+  const milliseconds wait =
+      retry_after_ + retry_after(failures_, random_jitter(), kReconnectBackoff);
   retry_after_ = seconds{0};
   log::warning(fmt::format("{}: {} failed, trying again in {} ms: {}", handler_.name(), what,
                            wait.count(), describe(error)));

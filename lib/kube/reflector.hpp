@@ -79,6 +79,8 @@ class Reflector {
   // Returns when a new list is needed.
   void watch_until_relist();
   [[nodiscard]] Status watch();
+  // Returns OutOfRange if the server is behind `resource_version_`.
+  [[nodiscard]] Status check_version();
   [[nodiscard]] Status handle_event(std::string_view line);
   // Like body_of(), and remembers the Retry-After delay.
   [[nodiscard]] Result<std::string> checked(Result<HttpResponse> response);

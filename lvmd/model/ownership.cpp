@@ -25,6 +25,7 @@ constexpr std::string_view kRestore = "restore=";
 constexpr std::string_view kRestored = "restored=";
 constexpr std::string_view kOwner = "owner=";
 constexpr std::string_view kClaim = "claim=";
+constexpr std::string_view kPersistentVolume = "pv=";
 constexpr std::string_view kMode = "mode=";
 constexpr std::string_view kFileSystem = "fs=";
 constexpr std::string_view kEncryption = "encryption=";
@@ -126,6 +127,14 @@ std::string claim_tag(std::string_view claim) {
 
 std::optional<std::string_view> claim_of(std::span<const std::string> tags) {
   return find_value(tags, kClaim);
+}
+
+std::string persistent_volume_tag(std::string_view record) {
+  return fmt::format("{}{}{}", kPrivateTagPrefix, kPersistentVolume, record);
+}
+
+std::optional<std::string_view> persistent_volume_of(std::span<const std::string> tags) {
+  return find_value(tags, kPersistentVolume);
 }
 
 std::vector<std::string> content_tags(const ContentRecord& content) {

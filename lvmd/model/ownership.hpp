@@ -71,6 +71,11 @@ inline constexpr std::size_t kMaxOwnerLength = 256;
 [[nodiscard]] std::string claim_tag(std::string_view claim);
 [[nodiscard]] std::optional<std::string_view> claim_of(std::span<const std::string> tags);
 
+// Build and parse the mutable tag that describes the volume's PersistentVolume [P-TAG-11].
+[[nodiscard]] std::string persistent_volume_tag(std::string_view record);
+[[nodiscard]] std::optional<std::string_view> persistent_volume_of(
+    std::span<const std::string> tags);
+
 // How pods have used a volume.
 enum class VolumeMode : std::uint8_t {
   // lvmd has mounted the volume's file system, or the volume is not a CSI volume.

@@ -9,6 +9,7 @@ resources:
   - rbac.yaml
   - admission-policy.yaml
   - daemonset.yaml
+  - deletion-policy.yaml
 images:
   # The image that ./dev image builds. Set newName and newTag to the image that your nodes pull.
   - name: lvmd-reconciler

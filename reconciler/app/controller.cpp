@@ -19,10 +19,10 @@ Status Controller::start() {
   if (online_.are_enabled())
     transfers_.emplace(*online_.transfers,
                        [this](const Key& key) { queue_.add(key, WorkQueue::Clock::now()); });
-  for (int worker = 0; worker < kWorkers; ++worker) workers_.emplace_back([this] { work(); });
   RETURN_IF_ERROR(store_.start([this](const Key& key) { changed(key); }));
   capacity_.emplace(store_, service_, mode_);
   orphans_.emplace(store_, service_, mode_, orphan_options_);
+  for (int worker = 0; worker < kWorkers; ++worker) workers_.emplace_back([this] { work(); });
   if (use_service_ != nullptr)
     use_watcher_.emplace(*use_service_, uses_, [this](const UseTable::Changes& changes) {
       wake_for_csi_changes(changes);
@@ -84,7 +84,7 @@ void Controller::wake_dependents(const Key& source) {
 void Controller::wake_for_csi_changes(const UseTable::Changes& changes) {
   for (const Key& key : store_.keys()) {
     const auto cached = store_.get(key);
-    if (cached && (changes.affects_all || changes.volumes.contains(cached->uid)))
+    if (cached && (changes.affects_all || changes.volumes.contains(cached->volume_id())))
       queue_.add(key, WorkQueue::Clock::now());
   }
 }
@@ -142,6 +142,8 @@ void Controller::reconcile(const Key& key) {
     metrics_.volume_provisioned(*took);
   progress.failures = succeeded ? 0 : progress.failures + 1;
   tracker_.save(progress);
+  if (cached->is_imported() || cached->annotations.contains(kPersistentVolumeAnnotation))
+    orphans_->wake();
   // Other objects may be waiting for this volume. The directory store does not report the
   // reconciler's own writes as changes.
   if (progress.failures == 0) wake_dependents(key);

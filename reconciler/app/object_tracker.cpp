@@ -31,8 +31,12 @@ ObjectProgress ObjectTracker::of(const LogicalVolume& cached) const {
   if (known->second.superseded.contains(cached.resource_version)) return known->second;
   // The object is unchanged. Prefer the saved copy, because an older CRD drops the newer fields.
   if (!cached.resource_version.empty() &&
-      cached.resource_version == known->second.seen.resource_version)
-    return known->second;
+      cached.resource_version == known->second.seen.resource_version) {
+    ObjectProgress progress = known->second;
+    // The watch has caught up, so only a restore of etcd can bring an older version back.
+    progress.superseded.clear();
+    return progress;
+  }
   if (same_request(cached, known->second.seen))
     return {.seen = cached,
             .failures = known->second.failures,

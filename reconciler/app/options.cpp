@@ -60,9 +60,9 @@ StoreFlags declare(CLI::App& app, Options& options, Text& text) {
       ->envname("NODE_NAME");
   app.add_flag("--dry-run", options.dry_run,
                "change nothing; log the next step that each object needs");
-  app.add_option(
-         "--remove-orphans-after", text.remove_orphans_after,
-         "remove a volume that has had no object for this time, for example 24h; default: never")
+  app.add_option("--remove-orphans-after", text.remove_orphans_after,
+                 "remove a volume that has had no manifest for this time, for example 24h; "
+                 "default: never. In a cluster, only warn")
       ->type_name("DURATION");
   CLI::Option* const online = app.add_flag("--online-snapshots", options.online_snapshots,
                                            "back up snapshots to a repository if their snapshot "

@@ -16,14 +16,14 @@
 namespace lvmd::reconciler {
 namespace {
 
-std::string_view uid_of(const LogicalVolume& object) {
-  return object.uid.empty() ? std::string_view{"-"} : object.uid;
+std::string_view logged_id(const LogicalVolume& object) {
+  return object.uid.empty() ? std::string_view{"-"} : object.volume_id();
 }
 
 // Logs the step that a dry run skips.
 void log_plan(const Step& step, const LogicalVolume& object) {
-  std::string line = fmt::format("{} {}: dry run, would {}", to_string(object.key), uid_of(object),
-                                 traits_of(step).name);
+  std::string line = fmt::format("{} {}: dry run, would {}", to_string(object.key),
+                                 logged_id(object), traits_of(step).name);
   if (const auto status = written_status(step, object); status && !status->message.empty())
     line += fmt::format(": {}", status->message);
   log::notice(line);
@@ -33,12 +33,12 @@ void log_step(const Step& step, const LogicalVolume& object, const Status& resul
               std::chrono::microseconds duration) {
   const Code code = result ? Code::kOk : result.error().code;
   std::string line =
-      fmt::format("{} {}: {} {} in {} ms", to_string(object.key), uid_of(object),
+      fmt::format("{} {}: {} {} in {} ms", to_string(object.key), logged_id(object),
                   traits_of(step).name, std::string_view{to_string(code)}, duration.count() / 1000);
   if (!result) line += fmt::format(": {}", describe(result.error()));
   const auto priority = traits_of(step).is_periodic ? log::Priority::kDebug : log::Priority::kInfo;
   log::write(result ? priority : log::Priority::kWarning, line,
-             {{log::kLv, object.uid},
+             {{log::kLv, object.volume_id()},
               {log::kCode, std::string{to_string(code)}},
               {log::kDuration, fmt::format("{}", duration.count())}});
 }
@@ -196,7 +196,7 @@ bool Reconciliation::set_wait_if_needed(const Step& step) {
   if (!wait) return false;
   wait_ = *wait;
   if (const auto* const transfer = get_kind<AwaitTransfer>(step))
-    awaited_ = TransferName{transfer->operation, object().uid};
+    awaited_ = TransferName{transfer->operation, object().volume_id()};
   return true;
 }
 

@@ -26,7 +26,7 @@ std::optional<VolumeStatus> written_status(const Step& step, const LogicalVolume
 CsiChange StatusWriter::csi_for(const VolumeStatus& next) const {
   const LogicalVolume& object = progress_.seen;
   return csi_change(object, next, volumes_.observed().removed,
-                    uses_ == nullptr ? std::nullopt : uses_->of(object.uid));
+                    uses_ == nullptr ? std::nullopt : uses_->of(object.volume_id()));
 }
 
 bool StatusWriter::is_csi_outdated() const {

@@ -18,37 +18,54 @@ constexpr int kMaxTagsPerCall = 20;
 
 bool still_has_volume(VolumeStore& store, const VolumeReference& reference) {
   const auto object = store.reread(reference.key);
-  return object && object->uid == reference.uid && !object->removal_wanted;
+  return object && object->volume_id() == reference.volume_id && !object->removal_wanted;
 }
 
 Status tag_volume(VolumeStore& store, client::VolumeService& service, const ListedVolume& volume,
                   const VolumeReference& reference, const std::string& owner) {
   const client::VolumeName name{.name = volume.name, .device_class = volume.device_class};
-  RETURN_IF_ERROR(service.set_owner(name, owner));
+  RETURN_IF_ERROR(service.set_owner(name, owner, reference.claim, reference.persistent_volume));
   // The object may have been abandoned, and its tag removed, just before the tag was set here.
-  if (still_has_volume(store, reference)) return {};
+  if (volume.owner == owner || still_has_volume(store, reference)) return {};
   return service.set_owner(name, std::string{});
 }
 
-// Sets this store's owner tag on the volumes of objects that lack it. Tags a limited number per
-// call, because each tag is a write of LVM metadata [R-LEDG-7]. The next call retries failures.
-void tag_owned_volumes(VolumeStore& store, client::VolumeService& service,
+bool needs_tags(const ListedVolume& volume, const VolumeReference& reference,
+                const std::string& owner) {
+  if (reference.is_imported && !is_importable(volume)) return false;
+  if (volume.owner != owner) return true;
+  const auto differs = [](const std::string& wanted, const std::string& tag) {
+    return !wanted.empty() && wanted != tag;
+  };
+  return volume.details &&
+         (differs(reference.claim, volume.details->claim) ||
+          differs(reference.persistent_volume, volume.details->persistent_volume));
+}
+
+// Corrects the tags of a limited number of volumes, because each needs a write of LVM metadata
+// [R-LEDG-7]. Returns true if it has made progress and more are left.
+bool tag_owned_volumes(VolumeStore& store, client::VolumeService& service,
                        const Inventory& inventory, const std::vector<VolumeReference>& references,
                        const std::stop_token& stop) {
   const std::string owner = store.owner();
-  if (owner.empty() || !inventory.is_complete) return;
+  if (owner.empty() || !inventory.is_complete) return false;
   std::map<std::string_view, const VolumeReference*> holders;
   for (const VolumeReference& reference : references)
-    if (reference.has_volume) holders.emplace(reference.uid, &reference);
+    if (reference.has_volume && (!reference.is_imported || !holders.contains(reference.volume_id)))
+      holders[reference.volume_id] = &reference;
+  bool has_tagged = false;
   int left = kMaxTagsPerCall;
   for (const ListedVolume& volume : inventory.volumes) {
     const auto holder = holders.find(volume.name);
-    if (holder == holders.end() || volume.owner == owner) continue;
-    if (stop.stop_requested() || left-- == 0) return;
+    if (holder == holders.end() || !needs_tags(volume, *holder->second, owner)) continue;
+    if (stop.stop_requested() || left-- == 0) return has_tagged;
     if (const auto tagged = tag_volume(store, service, volume, *holder->second, owner); !tagged)
       log::warning(fmt::format("cannot set the owner tag of {}, the volume of {}: {}", volume.path,
                                to_string(holder->second->key), describe(tagged.error())));
+    else
+      has_tagged = true;
   }
+  return false;
 }
 
 // Only lvmd knows the device class for spec.vgName. The volume of such an object counts as missing
@@ -68,7 +85,7 @@ void OrphanTracker::update(const Inventory& inventory,
   has_objects_ = !references.empty();
   groups_ = inventory.groups;
   std::set<std::string_view> referenced;
-  for (const VolumeReference& reference : references) referenced.insert(reference.uid);
+  for (const VolumeReference& reference : references) referenced.insert(reference.volume_id);
   std::set<std::string_view> present;
   std::map<std::string, Orphan> orphans;
   for (const ListedVolume& volume : inventory.volumes) {
@@ -82,7 +99,7 @@ void OrphanTracker::update(const Inventory& inventory,
   orphans_ = std::move(orphans);
   missing_.clear();
   for (const VolumeReference& reference : references)
-    if (reference.has_volume && !present.contains(reference.uid) &&
+    if (reference.has_volume && !present.contains(reference.volume_id) &&
         was_listed(reference, inventory))
       missing_.push_back(reference);
 }
@@ -118,11 +135,11 @@ void log_new_findings(const std::optional<OrphanTracker>& before, const OrphanTr
       log::warning(fmt::format("{} has no object; {}", path, describe_owner(orphan.volume, owner)));
   std::set<std::string> known;
   if (before)
-    for (const VolumeReference& reference : before->missing()) known.insert(reference.uid);
+    for (const VolumeReference& reference : before->missing()) known.insert(reference.volume_id);
   for (const VolumeReference& reference : now.missing())
-    if (!known.contains(reference.uid))
-      log::warning(
-          fmt::format("{}: its volume {} does not exist", to_string(reference.key), reference.uid));
+    if (!known.contains(reference.volume_id))
+      log::warning(fmt::format("{}: its volume {} does not exist", to_string(reference.key),
+                               reference.volume_id));
 }
 
 }  // namespace
@@ -152,8 +169,15 @@ std::string OrphanDetector::report() const {
                         orphan.volume.size.value, orphan.volume.device_class, age(orphan).count(),
                         describe_owner(orphan.volume, store_.owner()));
   for (const VolumeReference& reference : orphans_->missing())
-    text += fmt::format("object {} has no volume {}\n", to_string(reference.key), reference.uid);
+    text +=
+        fmt::format("object {} has no volume {}\n", to_string(reference.key), reference.volume_id);
   return text.empty() ? "every volume has its object, and every object its volume\n" : text;
+}
+
+void OrphanDetector::wake() {
+  const std::lock_guard lock{mutex_};
+  is_woken_ = true;
+  woken_.notify_all();
 }
 
 void OrphanDetector::stop() {
@@ -177,17 +201,27 @@ void OrphanDetector::work(const std::stop_token& stop) {
       const std::lock_guard lock{mutex_};
       orphans_ = std::move(seen);
     }
-    pause(stop, wait);
+    pause(stop, std::min(wait, kSoon));
+    std::unique_lock lock{mutex_};
+    static_cast<void>(woken_.wait_for(lock, stop, wait - kSoon, [this] { return is_woken_; }));
+    is_woken_ = false;
   }
 }
 
 std::optional<OrphanTracker> OrphanDetector::compare(const std::stop_token& stop) {
   // Avoids the calls to lvmd while the objects are not known.
-  if (!store_.volume_references()) return std::nullopt;
+  const auto earlier = store_.volume_references();
+  if (!earlier) return std::nullopt;
   const auto inventory = service_.inventory();
   if (!inventory) return std::nullopt;
-  const auto references = store_.volume_references();
+  auto references = store_.volume_references();
   if (!references) return std::nullopt;
+  // A volume that was created after the inventory is not missing.
+  std::set<std::string_view> created;
+  for (const VolumeReference& reference : *earlier)
+    if (reference.has_volume) created.insert(reference.volume_id);
+  for (VolumeReference& reference : *references)
+    reference.has_volume = reference.has_volume && created.contains(reference.volume_id);
   std::optional<OrphanTracker> before;
   {
     const std::lock_guard lock{mutex_};
@@ -196,12 +230,12 @@ std::optional<OrphanTracker> OrphanDetector::compare(const std::stop_token& stop
   OrphanTracker now = before.value_or(OrphanTracker{});
   now.update(*inventory, *references, std::chrono::steady_clock::now());
   log_new_findings(before, now, store_.owner());
-  if (mode_ == Mode::kAct) tag_owned_volumes(store_, service_, *inventory, *references, stop);
+  if (mode_ == Mode::kAct && tag_owned_volumes(store_, service_, *inventory, *references, stop))
+    wake();
   return now;
 }
 
-// lvmd does not remove a volume in use. The store may watch only this node's objects, so the
-// objects of all nodes are listed before a removal [R-LEDG-5].
+// lvmd does not remove a volume in use. The store's cache may be behind [R-LEDG-5].
 void OrphanDetector::remove_orphans(OrphanTracker& orphans, const std::stop_token& stop) {
   const auto removable =
       orphans.removable(std::chrono::steady_clock::now(), *options_.remove_after, store_.owner());

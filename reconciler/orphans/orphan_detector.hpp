@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <cstddef>
 #include <map>
 #include <mutex>
@@ -83,6 +84,9 @@ class OrphanDetector {
   // Returns one line of text for each orphan and each missing volume [R-LEDG-4].
   [[nodiscard]] std::string report() const;
 
+  // Requests a comparison within a second, because the tags of a volume may be outdated.
+  void wake();
+
   // Idempotent. Stop `service` first, or a pending RPC blocks this call.
   void stop();
 
@@ -98,6 +102,8 @@ class OrphanDetector {
   const OrphanOptions options_;
   mutable std::mutex mutex_;
   std::optional<OrphanTracker> orphans_;
+  std::condition_variable_any woken_;
+  bool is_woken_ = false;
   std::jthread worker_;
 };
 

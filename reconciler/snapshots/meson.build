@@ -4,6 +4,7 @@ reconciler_snapshots = static_library(
   'backup_location_controller.cpp',
   'online_snapshot.cpp',
   'plan.cpp',
+  'repository_plan.cpp',
   'snapshot_controller.cpp',
   'snapshot_status.cpp',
   'transfer_watcher.cpp',

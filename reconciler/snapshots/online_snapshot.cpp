@@ -21,10 +21,10 @@ std::optional<Error> check_identity(const LogicalVolume& desired, const Source& 
     return make_error(Code::kNotFound, "{} \"{}\": there is no such LogicalVolume in {}",
                       field_of_source(desired), name, to_string(desired.key.group))
         .because(reconciler_reason::kNoSourceObject);
-  if (!desired.restore_from.empty() && source.uid != desired.restore_from)
+  if (!desired.restore_from.empty() && source.backup_id != desired.restore_from)
     return make_error(Code::kFailedPrecondition,
                       "{} \"{}\" was replaced after the restore of this volume began: the original "
-                      "object had the UID {}",
+                      "object had the volume ID {}",
                       field_of_source(desired), name, desired.restore_from)
         .because(reconciler_reason::kSourceReplaced);
   return std::nullopt;
@@ -66,7 +66,7 @@ bool needs_backup(const LogicalVolume& copy, const std::string& backup_id) {
   if (const auto& transfer = copy.status.snapshot)
     return transfer->operation == Operation::kRestore &&
            transfer->phase != SnapshotPhase::kSucceeded;
-  if (has_volume(copy)) return false;
+  if (has_volume(copy) || (copy.is_imported() && !is_decided)) return false;
   // The object's node may have read the source already and be about to choose a restore.
   const Condition* const ready = find_condition(copy.status.conditions, kReadyType);
   return is_decided || ready == nullptr ||
@@ -150,7 +150,9 @@ std::optional<Error> check_restore(const LogicalVolume& desired, const OnlineRul
                     to_string(snapshot->phase)));
   }
   if (online.enabled) return std::nullopt;
-  if (!desired.restore_from.empty())
+  if (desired.is_imported() && !snapshot && backup_of(desired))
+    return online_snapshots_off("this object names a backup");
+  if (!desired.restore_from.empty() && !desired.is_imported())
     return online_snapshots_off(
         fmt::format("this volume must be restored from backup {}", desired.restore_from));
   if (desired.spec.restore_from && !has_volume(desired))
@@ -160,6 +162,8 @@ std::optional<Error> check_restore(const LogicalVolume& desired, const OnlineRul
 
 std::optional<Error> check_removal(const LogicalVolume& desired, const OnlineRules& online) {
   const auto& snapshot = desired.status.snapshot;
+  if (!online.enabled && desired.is_imported() && backup_of(desired))
+    return online_snapshots_off("this object names a backup, which must be deleted first");
   if (!snapshot) return std::nullopt;
   const bool has_succeeded = snapshot->phase == SnapshotPhase::kSucceeded;
   const bool is_over = has_succeeded || snapshot->phase == SnapshotPhase::kFailed;
@@ -178,11 +182,11 @@ std::optional<Error> check_removal(const LogicalVolume& desired, const OnlineRul
   }
   if (has_succeeded && (snapshot->repository.empty() || snapshot->backup_id.empty()))
     return incomplete_backup("status.snapshot", *snapshot);
-  if (!snapshot->repository.empty() && snapshot->backup_id != desired.uid)
+  if (!snapshot->repository.empty() && snapshot->backup_id != desired.volume_id())
     return make_error(Code::kFailedPrecondition,
-                      "status.snapshot.backupID \"{}\" is not this object's UID \"{}\", so that "
+                      "status.snapshot.backupID \"{}\" is not the volume ID \"{}\", so that "
                       "backup is not deleted: correct the field, or set the annotation {}",
-                      snapshot->backup_id, desired.uid, kAbandonAnnotation)
+                      snapshot->backup_id, desired.volume_id(), kAbandonAnnotation)
         .because(reconciler_reason::kForeignSnapshot);
   if (online.enabled || snapshot->repository.empty()) return std::nullopt;
   return online_snapshots_off(
@@ -193,7 +197,7 @@ std::optional<Error> check_removal(const LogicalVolume& desired, const OnlineRul
 std::optional<Error> check_dependents(const LogicalVolume& desired,
                                       const std::vector<LogicalVolume>& dependents) {
   for (const LogicalVolume& copy : dependents)
-    if (needs_backup(copy, desired.uid))
+    if (needs_backup(copy, desired.volume_id()))
       return make_error(
                  Code::kUnavailable,
                  "LogicalVolume {} needs this backup: wait until it is restored, or delete it",
@@ -206,11 +210,11 @@ std::optional<Error> check_backup_valid(const LogicalVolume& desired) {
   const SnapshotStatus& snapshot = *desired.status.snapshot;
   if (!is_written_by_lvmd(snapshot)) return foreign_snapshot("status.snapshot", snapshot);
   if (!is_restorable_backup(snapshot)) return incomplete_backup("status.snapshot", snapshot);
-  if (snapshot.backup_id != desired.uid)
+  if (snapshot.backup_id != desired.volume_id())
     return make_error(Code::kFailedPrecondition,
-                      "status.snapshot.backupID \"{}\" is not this object's UID \"{}\", so its "
+                      "status.snapshot.backupID \"{}\" is not the volume ID \"{}\", so its "
                       "volume is not removed",
-                      snapshot.backup_id, desired.uid)
+                      snapshot.backup_id, desired.volume_id())
         .because(reconciler_reason::kForeignSnapshot);
   return std::nullopt;
 }

@@ -6,6 +6,7 @@
 
 #include "lib/api/condition.hpp"
 #include "lib/api/reason.hpp"
+#include "reconciler/snapshots/repository_plan.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "reconciler/volumes/object_progress.hpp"
 
@@ -24,38 +25,6 @@ bool same_but_progress(SnapshotStatus a, const SnapshotStatus& b) {
   a.progress = b.progress;
   a.message = b.message;
   return a == b;
-}
-
-// The location must exist, and the repository must be within it.
-std::optional<Step> require_location(const SnapshotStatus& now, const SnapshotObserved& observed) {
-  if (!observed.location_base) return FindBackupLocation{now.storage};
-  if (is_within(*observed.location_base, now.repository)) return std::nullopt;
-  return UnmetTransferPrecondition{
-      make_error(Code::kFailedPrecondition,
-                 "status.snapshot.repository \"{}\" is not within the backup "
-                 "location \"{}\": refusing to send the credentials to it",
-                 now.repository, *observed.location_base)
-          .because(reconciler_reason::kForeignRepository)};
-}
-
-// Stores repository and location of the backup in the object before the backup starts [R-ONLINE-9].
-Step name_repository_of_backup(const LogicalVolume& desired, const SnapshotObserved& observed,
-                               const VolumeObserved& volume) {
-  const SnapshotStatus& now = *desired.status.snapshot;
-  if (!observed.location_base) return FindBackupLocation{now.storage};
-  if (!volume.source) return FindSource{};
-  // The PVC is that of the snapshot's source volume.
-  if (!observed.persistent_volume) return FindPersistentVolume{volume.source->spec_name};
-  if (!observed.persistent_volume->found)
-    return UnmetTransferPrecondition{
-        make_error(
-            Code::kUnavailable,
-            "there is no PersistentVolume \"{}\", so the PVC of spec.source \"{}\" is unknown",
-            volume.source->spec_name, desired.spec.source)
-            .because(reconciler_reason::kNoPersistentVolume)};
-  SnapshotStatus named = now;
-  named.repository = repository_for(*observed.location_base, *observed.persistent_volume->found);
-  return WriteSnapshotStatus{snapshot_update(desired, std::move(named))};
 }
 
 Step name_repository_of_restore(const LogicalVolume& desired, const VolumeObserved& volume) {
@@ -156,7 +125,7 @@ Step plan_cleaning(const LogicalVolume& desired, const SnapshotObserved& observe
     return write_if_changed(desired, blocked_update(desired, *wrong));
   const Condition* const reported = find_condition(desired.status.conditions, kSnapshotCleanedType);
   if (reported != nullptr && reported->status == kTrue) return Nothing{};
-  if (!observed.volume_removed) {
+  if (!observed.volume_removed && (!desired.is_imported() || volume.size)) {
     if (auto step = resolve_class(desired, volume)) return std::move(*step);
     return RemoveSnapshotVolume{};
   }
@@ -197,7 +166,7 @@ Step plan_existing(const LogicalVolume& desired, const SnapshotObserved& observe
             Code::kFailedPrecondition,
             "status.snapshot was removed, so it is unknown whether volume {} was restored from "
             "backup {}; the volume is left unchanged: create a new object to restore the backup",
-            desired.uid, desired.restore_from)
+            desired.volume_id(), desired.restore_from)
             .because(reconciler_reason::kRestoreUnknown)};
   if (!may_have_snapshot_class(desired)) return Nothing{};
   if (!observed.own_class) return FindSnapshotClass{};
@@ -225,6 +194,7 @@ std::optional<Step> wait_for_restores(const LogicalVolume& desired,
 std::optional<Step> plan_before_removal(const LogicalVolume& desired,
                                         const SnapshotObserved& observed,
                                         const VolumeObserved& volume) {
+  if (auto step = plan_imported_transfer(desired, observed, volume)) return step;
   const auto& snapshot = desired.status.snapshot;
   if (!snapshot || !is_written_by_lvmd(*snapshot)) return std::nullopt;
   const bool is_about_to_delete =
@@ -302,7 +272,7 @@ Creation plan_creation(const LogicalVolume& desired, const SnapshotObserved& obs
   Creation creation{.mode = CreationMode::kRestore, .restore_from = desired.restore_from};
   if (!is_decided)
     creation.restore_from =
-        has_source ? volume.source->uid : desired.spec.restore_from->snapshot_id;
+        has_source ? volume.source->backup_id : desired.spec.restore_from->snapshot_id;
   if (volume.size)
     creation.step =
         WriteSnapshotStatus{restore_report(desired, observed.online.gate, *volume.size, *wanted)};
@@ -361,6 +331,9 @@ Step plan_snapshot(const LogicalVolume& desired, const SnapshotObserved& observe
   if (!observed.online.enabled) return Nothing{};
   if (desired.removal_wanted)
     return plan_before_removal(desired, observed, volume).value_or(Step{Nothing{}});
+  if (desired.is_imported())
+    return plan_imported_transfer(desired, observed, volume)
+        .value_or(plan_existing(desired, observed, volume));
   if (is_withheld(desired)) return plan_withheld(desired, observed, volume);
   if (!has_volume(desired))
     return plan_creation(desired, observed, volume).step.value_or(Step{Nothing{}});

@@ -44,6 +44,8 @@ struct SnapshotObserved {
   bool volume_removed = false;
   // The objects that have this object as their source, after FindDependents.
   std::optional<std::vector<LogicalVolume>> dependents{};
+  // After FindBackup.
+  std::optional<LookedUp<StoredBackup>> backup{};
 };
 
 // Returns the limits that plan_volume() must respect.

@@ -69,6 +69,23 @@ Status SnapshotController::run(const FindBackupLocation& step, const VolumeContr
 }
 
 template <>
+Status SnapshotController::run(const FindBackup& /*step*/, const VolumeController& /*volume*/) {
+  const SnapshotStatus& snapshot = *object().status.snapshot;
+  ASSIGN_OR_RETURN(auto settings, services_.catalog->open_location(object(), snapshot.storage));
+  // The call occupies a worker.
+  settings.deadline_seconds = 120;
+  ASSIGN_OR_RETURN(auto check, services_.transfers->check(object().uid,
+                                                          {.location = snapshot.repository,
+                                                           .settings = std::move(settings)},
+                                                          object().volume_id()));
+  if (check.phase != TransferPhase::kSucceeded)
+    return fail(Code::kUnavailable, "cannot list the backups in {}: {}", snapshot.repository,
+                check.error ? check.error->message : "the transfer was cancelled");
+  observed_.backup = LookedUp<StoredBackup>{std::move(check.backup)};
+  return {};
+}
+
+template <>
 Status SnapshotController::run(const FindDependents& /*step*/, const VolumeController& /*volume*/) {
   ASSIGN_OR_RETURN(observed_.dependents, store_.dependents_of(object()));
   return {};
@@ -101,14 +118,14 @@ Status SnapshotController::start(const VolumeController& volume, Operation opera
   ASSIGN_OR_RETURN(auto settings, services_.catalog->open_location(object(), snapshot.storage));
   const bool needs_snapshot = operation == Operation::kRestore && snapshot.backup_id.empty();
   auto transfer = services_.transfers->start(
-      operation, {.id = object().uid,
+      operation, {.id = object().volume_id(),
                   .volume = volume.name(),
                   .repository = {.location = snapshot.repository, .settings = std::move(settings)},
                   .snapshot_id = needs_snapshot ? snapshot.snapshot_id : std::string{},
                   .backup_id = snapshot.backup_id});
   // The object's transfer exists with other arguments, because its location has changed since.
   if (!transfer && transfer.error().code == Code::kAlreadyExists)
-    transfer = services_.transfers->get({operation, object().uid});
+    transfer = services_.transfers->get({operation, object().volume_id()});
   if (!transfer) {
     auto refused = refused_transfer(operation, transfer.error());
     if (!refused) return std::unexpected(std::move(transfer.error()));
@@ -119,12 +136,13 @@ Status SnapshotController::start(const VolumeController& volume, Operation opera
 
 template <>
 Status SnapshotController::run(const FollowTransfer& step, const VolumeController& /*volume*/) {
-  return save_transfer_if_known(services_.transfers->get({step.operation, object().uid}));
+  return save_transfer_if_known(services_.transfers->get({step.operation, object().volume_id()}));
 }
 
 template <>
 Status SnapshotController::run(const CancelTransfer& step, const VolumeController& /*volume*/) {
-  return save_transfer_if_known(services_.transfers->cancel({step.operation, object().uid}));
+  return save_transfer_if_known(
+      services_.transfers->cancel({step.operation, object().volume_id()}));
 }
 
 Status SnapshotController::save_transfer_if_known(Result<Transfer> transfer) {

@@ -138,7 +138,7 @@ std::string_view blocked_condition(const LogicalVolume& desired) {
 SnapshotStatus pending_backup(const LogicalVolume& desired, const LocationName& storage) {
   SnapshotStatus snapshot = pending(desired, Operation::kBackup);
   snapshot.storage = storage;
-  snapshot.backup_id = desired.uid;
+  snapshot.backup_id = desired.volume_id();
   return snapshot;
 }
 

@@ -33,6 +33,11 @@ struct FindBackupLocation {
   friend bool operator==(const FindBackupLocation&, const FindBackupLocation&) = default;
 };
 
+// Looks for the backup of an imported object in the repository of status.snapshot [R-IMPORT-5].
+struct FindBackup : NoArguments {
+  static constexpr StepTraits kTraits = transfer_step("find backup");
+};
+
 // Reads the objects of all nodes that have this object as their source [R-ONLINE-15].
 struct FindDependents : NoArguments {
   static constexpr StepTraits kTraits = transfer_step("find copies").read_only();
@@ -99,9 +104,9 @@ struct WriteSnapshotStatus {
 };
 
 using SnapshotStep =
-    std::variant<FindSnapshotClass, FindPersistentVolume, FindBackupLocation, FindDependents,
-                 UnmetTransferPrecondition, StartBackup, StartRestore, DeleteBackup, FollowTransfer,
-                 CancelTransfer, AwaitTransfer, AwaitRetry, RemoveSnapshotVolume,
+    std::variant<FindSnapshotClass, FindPersistentVolume, FindBackupLocation, FindBackup,
+                 FindDependents, UnmetTransferPrecondition, StartBackup, StartRestore, DeleteBackup,
+                 FollowTransfer, CancelTransfer, AwaitTransfer, AwaitRetry, RemoveSnapshotVolume,
                  WriteSnapshotStatus>;
 
 using Step = std::variant<VolumeStep, SnapshotStep>;

@@ -111,8 +111,8 @@ class VolumeStore {
   // nullopt if the list may be incomplete, so that no volume is wrongly considered unused.
   [[nodiscard]] virtual std::optional<std::vector<VolumeReference>> volume_references() const = 0;
 
-  // Returns the volume names of all objects on all nodes, bypassing the cache. Fails if the result
-  // may be incomplete.
+  // Returns the names of all volumes that are still needed, bypassing the cache. Fails if the
+  // result may be incomplete.
   [[nodiscard]] virtual Result<std::set<std::string>> all_volume_names() = 0;
 
   // Returns the objects on all nodes that have `source`, or its backup, as their source. Includes

@@ -57,6 +57,9 @@ std::optional<Event> event_of(const LogicalVolume& before, const VolumeStatus& a
   }
   if (after.volume_id.empty() || !after.current_size) return std::nullopt;
   const std::string size = format_quantity(*after.current_size);
+  if (before.status.volume_id.empty() && before.is_imported())
+    return Event{.reason = "Imported",
+                 .message = fmt::format("imported volume {} of size {}", after.volume_id, size)};
   if (before.status.volume_id.empty())
     return Event{.reason = "Created",
                  .message = fmt::format("created volume {} of size {}", after.volume_id, size)};
@@ -68,16 +71,27 @@ std::optional<Event> event_of(const LogicalVolume& before, const VolumeStatus& a
   return std::nullopt;
 }
 
+Event missing_id_event(const LogicalVolume& object) {
+  return {.is_warning = true,
+          .reason = "VolumeIdMissing",
+          .message = fmt::format(
+              "the object seems to be restored without its status: restore that, or set the label "
+              "{} to the handle of its PersistentVolume, or to {} for a new, empty volume",
+              kVolumeIdLabel, object.uid)};
+}
+
 Event deleted_event(const LogicalVolume& object) {
-  return {.reason = "Deleted", .message = fmt::format("removed volume {}", object.uid)};
+  return {.reason = "Deleted", .message = fmt::format("removed volume {}", object.volume_id())};
 }
 
 Event abandoned_event(const LogicalVolume& object) {
   return {.is_warning = true,
           .reason = "Abandoned",
-          .message = fmt::format(
-              "abandoned because of annotation {}: volume {}, if it exists, is not removed",
-              kAbandonAnnotation, object.uid)};
+          .message = fmt::format("abandoned because {}: volume {}, if it exists, is not removed",
+                                 is_abandoned(object)
+                                     ? fmt::format("of annotation {}", kAbandonAnnotation)
+                                     : "the volume belongs to the host or to another object",
+                                 object.volume_id())};
 }
 
 }  // namespace lvmd::reconciler

@@ -12,6 +12,9 @@ namespace lvmd::reconciler {
 // ended, or a new failure occurred. Returns nullopt for any other change.
 [[nodiscard]] std::optional<Event> event_of(const LogicalVolume& before, const VolumeStatus& after);
 
+// Returns the event for a restored object whose volume is unknown [R-IMPORT-4].
+[[nodiscard]] Event missing_id_event(const LogicalVolume& object);
+
 // Return the event for a deleted object whose volume was removed (deleted) or kept (abandoned).
 [[nodiscard]] Event deleted_event(const LogicalVolume& object);
 [[nodiscard]] Event abandoned_event(const LogicalVolume& object);

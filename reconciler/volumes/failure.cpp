@@ -40,7 +40,8 @@ bool is_unavailable(const Error& error) {
 }
 
 bool is_refused_creation(const LogicalVolume& object, const Error& error) {
-  return !is_transient(error.code) && !has_volume(object) && !object.removal_wanted;
+  return !is_transient(error.code) && !has_volume(object) && !object.removal_wanted &&
+         !object.is_imported();
 }
 
 VolumeStatus failed_status(const LogicalVolume& object, const Error& error) {

@@ -3,6 +3,7 @@ reconciler_volumes = static_library(
   'reconciler_volumes',
   'event.cpp',
   'failure.cpp',
+  'import.cpp',
   'object_progress.cpp',
   'observed.cpp',
   'plan.cpp',

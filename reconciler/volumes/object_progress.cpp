@@ -13,7 +13,7 @@ VolumeStep write_if_changed(const LogicalVolume& desired, VolumeStatus status) {
 }
 
 VolumeStatus provisioned_status(const LogicalVolume& desired, Quantity size, Quantity wanted) {
-  VolumeStatus status{.volume_id = desired.uid,
+  VolumeStatus status{.volume_id = desired.volume_id(),
                       .current_size = size,
                       .io_limits = desired.status.io_limits,
                       .observed_generation = desired.generation,

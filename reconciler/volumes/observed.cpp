@@ -7,7 +7,7 @@
 namespace lvmd::reconciler {
 
 bool needs_classes(const LogicalVolume& object) {
-  if (!object.spec.device_class.empty()) return false;
+  if (!object.spec.device_class.empty() || object.is_imported()) return false;
   const bool is_to_be_made = !object.removal_wanted && !has_volume(object);
   return is_to_be_made || !object.spec.vg_name.empty();
 }

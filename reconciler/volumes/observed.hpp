@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/api/inventory.hpp"
 #include "lib/api/logical_volume.hpp"
 #include "lib/base/result.hpp"
 
@@ -41,11 +42,13 @@ struct Source {
   std::optional<Quantity> size{};
   std::string encryption{};
   // Only backups and restores use the remaining fields.
-  std::string uid{};
+  std::string backup_id{};
   std::string spec_name{};
   bool is_snapshot = false;
   std::optional<SnapshotStatus> snapshot{};
   bool removal_wanted = false;
+  // "NAMESPACE/NAME" if csi-controller has recorded the claim.
+  std::string claim{};
 };
 
 // Returns InvalidArgument if the object is its own source, or has a source and an invalid
@@ -56,6 +59,16 @@ struct Source {
 // the source has no volume yet [R-SRC-4].
 [[nodiscard]] std::optional<Error> check_source(const LogicalVolume& desired, const Source& source,
                                                 Quantity wanted);
+
+// What the node has for an imported object [R-IMPORT-2].
+struct Import {
+  // Empty if there is no such LV, or a conflict.
+  std::optional<ListedVolume> volume{};
+  // The reason why the object may not take over the volume.
+  std::optional<Error> conflict{};
+  // The conflict is that another object has the same volume ID.
+  bool is_duplicate = false;
+};
 
 // The results of the steps so far. The planner requests each value when it needs it.
 struct VolumeObserved {
@@ -75,6 +88,10 @@ struct VolumeObserved {
   bool owner_cleared = false;
   // The object has changed outside its status since the last status write [R-FAIL-11].
   bool request_changed = false;
+  // After FindImport.
+  std::optional<Import> imported{};
+  // The RequireOwnVolume step succeeded.
+  bool has_own_volume = false;
 };
 
 }  // namespace lvmd::reconciler

@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "lib/api/names.hpp"
 #include "lib/api/reason.hpp"
 #include "lib/base/features.hpp"
 #include "lib/base/io_limits.hpp"
 #include "reconciler/volumes/failure.hpp"
+#include "reconciler/volumes/import.hpp"
 #include "reconciler/volumes/object_progress.hpp"
 
 namespace lvmd::reconciler {
@@ -19,11 +21,11 @@ VolumeStep refuse(const LogicalVolume& desired, const Error& error) {
 // this object's own, could destroy data.
 std::optional<Error> check_volume_id(const LogicalVolume& desired) {
   const std::string& volume_id = desired.status.volume_id;
-  if (volume_id.empty() || volume_id == desired.uid) return std::nullopt;
+  if (volume_id.empty() || volume_id == desired.volume_id()) return std::nullopt;
   return make_error(Code::kFailedPrecondition,
                     "status.volumeID \"{}\" is not this object's volume \"{}\", so neither volume "
                     "is changed; to delete the object and keep the volume, set the annotation {}",
-                    volume_id, desired.uid, kAbandonAnnotation)
+                    volume_id, desired.volume_id(), kAbandonAnnotation)
       .because(reconciler_reason::kForeignVolumeId);
 }
 
@@ -47,16 +49,38 @@ VolumeStep write_with_limits(const LogicalVolume& desired, VolumeStatus status) 
   return write_if_changed(desired, std::move(status));
 }
 
+// [R-DELETE-6]
+VolumeStep await_confirmation(const LogicalVolume& desired) {
+  // Whoever saves the object in order to create it again needs the volume ID in it.
+  if (!desired.has_metadata) return AddFinalizer{};
+  return refuse(
+      desired,
+      make_error(Code::kFailedPrecondition,
+                 "the data of a claim or a snapshot is removed only after a confirmation. To keep "
+                 "it, run `kubectl annotate logicalvolumes.{0} {1}=true`. To destroy it, run "
+                 "`kubectl annotate --overwrite logicalvolumes.{0} {2}={3}`",
+                 to_string(desired.key), kAbandonAnnotation, kDestroyAnnotation, desired.uid)
+          .because(reconciler_reason::kDeletionNotConfirmed));
+}
+
 VolumeStep plan_removal(const LogicalVolume& desired, const VolumeObserved& observed,
                         const SnapshotConstraint& constraint) {
   if (!desired.has_finalizer) return Nothing{};  // [R-PLAN-2]
-  if (is_abandoned(desired))
+  // No cluster has created an LV whose name is not a UUID [R-IMPORT-3].
+  if (is_abandoned(desired) || (desired.is_imported() && !is_uuid(desired.volume_id())))
     return observed.owner_cleared ? VolumeStep{Abandon{}} : VolumeStep{ClearOwner{}};
   if (const auto foreign = check_volume_id(desired)) return refuse(desired, *foreign);
+  if (desired.is_imported()) {
+    if (!observed.imported) return FindImport{};
+    if (observed.imported->is_duplicate && !has_volume(desired)) return Abandon{};
+    if (const auto& conflict = observed.imported->conflict) return UnmetPrecondition{*conflict};
+  }
+  if (needs_confirmation(desired)) return await_confirmation(desired);
   if (!observed.removed && constraint.refusal) return refuse(desired, *constraint.refusal);
   if (!desired.removal_begun) return BeginRemoval{};  // [R-REC-3]
   if (observed.removed) return RemoveFinalizer{};
   if (constraint.blocks_removal) return Yield{};  // [R-ONLINE-8]
+  if (observed.imported && !observed.imported->volume) return RemoveFinalizer{};
   if (auto step = resolve_class(desired, observed)) return std::move(*step);
   return Remove{};
 }
@@ -75,7 +99,7 @@ VolumeStep plan_restored(const LogicalVolume& desired, const VolumeObserved& obs
                          const SnapshotConstraint& constraint, Quantity size) {
   if (!desired.has_metadata || desired.uid.empty() || desired.restore_from.empty())
     return AddFinalizer{constraint.restore_from};
-  if (!observed.size) return Create{.size = size, .restore = desired.uid};
+  if (!observed.size) return Create{.size = size, .restore = desired.volume_id()};
   return Yield{};
 }
 
@@ -123,6 +147,21 @@ VolumeStep plan_expansion(const LogicalVolume& desired, const VolumeObserved& ob
   return write_with_limits(desired, provisioned_status(desired, *current, size));
 }
 
+// Returns nullopt once the status has the volume. Nothing is ever created [R-IMPORT-2].
+std::optional<VolumeStep> plan_import(const LogicalVolume& desired, const VolumeObserved& observed,
+                                      const SnapshotConstraint& constraint, Quantity size) {
+  if (!observed.imported) return FindImport{};
+  if (const auto& conflict = observed.imported->conflict) return UnmetPrecondition{*conflict};
+  const bool is_found = observed.size || (has_volume(desired) && is_backed_up(desired) &&
+                                          desired.status.snapshot->operation == Operation::kBackup);
+  if (!is_found && !(constraint.is_enabled && is_snapshot(desired)))
+    return UnmetPrecondition{missing_import(desired)};
+  if (!desired.has_metadata) return AddFinalizer{};
+  if (!is_found) return Yield{};
+  if (has_volume(desired)) return std::nullopt;
+  return WriteStatus{provisioned_status(desired, *observed.size, size)};
+}
+
 // A backed-up snapshot is never expanded or looked up, because its volume is removed [R-ONLINE-5].
 VolumeStep plan_existing_volume(const LogicalVolume& desired, const VolumeObserved& observed,
                                 Quantity size) {
@@ -138,6 +177,7 @@ VolumeStep plan_volume(const LogicalVolume& desired, const VolumeObserved& obser
                        const SnapshotConstraint& constraint) {
   if (is_pending_deletion(desired)) return Nothing{};
   if (desired.removal_wanted) return plan_removal(desired, observed, constraint);
+  if (desired.lacks_volume_id && !observed.has_own_volume) return RequireOwnVolume{};
   if (desired.defect) return refuse(desired, *desired.defect);
   if (const auto foreign = check_volume_id(desired)) return refuse(desired, *foreign);
   const auto size = parse_wanted_size(desired.spec.size);
@@ -149,6 +189,8 @@ VolumeStep plan_volume(const LogicalVolume& desired, const VolumeObserved& obser
   if (constraint.refusal) return refuse(desired, *constraint.refusal);
   if (is_failure_outdated(desired, observed, constraint))
     return WriteStatus{status_without_failure(desired)};
+  if (desired.is_imported())
+    if (auto step = plan_import(desired, observed, constraint, *size)) return std::move(*step);
   if (constraint.withholds_volume_id) return Yield{};
   if (!has_volume(desired)) return plan_create(desired, observed, constraint, *size);
   if (!desired.has_metadata) return AddFinalizer{};  // [R-PLAN-7]

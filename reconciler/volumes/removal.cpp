@@ -9,13 +9,14 @@
 #include "lib/base/reason.hpp"
 
 namespace lvmd::reconciler {
-namespace {
 
-// The name is a UUID, so it is unique.
 Result<std::optional<ListedVolume>> find_anywhere(client::VolumeService& service,
                                                   const std::string& volume) {
   ASSIGN_OR_RETURN(const auto inventory, service.inventory());
   const auto found = std::ranges::find(inventory.volumes, volume, &ListedVolume::name);
+  if (std::ranges::count(inventory.volumes, volume, &ListedVolume::name) > 1)
+    return fail(Code::kFailedPrecondition,
+                "several volume groups have a volume {}: rename all but one with lvrename", volume);
   if (found != inventory.volumes.end()) return *found;
   if (inventory.unusable.empty()) return std::nullopt;
   const UnusableClass& hidden = inventory.unusable.front();
@@ -25,8 +26,6 @@ Result<std::optional<ListedVolume>> find_anywhere(client::VolumeService& service
               volume, hidden.name, hidden.problem)
       .because(reconciler_reason::kClassNotUsable);
 }
-
-}  // namespace
 
 Status remove_from_any_class(client::VolumeService& service, const client::VolumeName& volume,
                              const Key& object) {
@@ -47,9 +46,10 @@ Status remove_from_any_class(client::VolumeService& service, const client::Volum
   return elsewhere;
 }
 
-Status clear_owner(client::VolumeService& service, const std::string& volume) {
+Status clear_owner(client::VolumeService& service, const LogicalVolume& object) {
+  const std::string& volume = object.volume_id();
   ASSIGN_OR_RETURN(const auto found, find_anywhere(service, volume));
-  if (!found || found->owner.empty()) return {};
+  if (!found || found->owner.empty() || (object.is_imported() && !is_importable(*found))) return {};
   Status cleared =
       service.set_owner({.name = volume, .device_class = found->device_class}, std::string{});
   if (!cleared && cleared.error().reason == reason::kVolumeNotFound) return {};

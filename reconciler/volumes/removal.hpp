@@ -10,6 +10,11 @@
 
 namespace lvmd::reconciler {
 
+// Looks for the volume in all device classes. Fails with Unavailable if it is not found and some
+// class cannot be listed, and with FailedPrecondition if several volumes have the name.
+[[nodiscard]] Result<std::optional<ListedVolume>> find_anywhere(client::VolumeService& service,
+                                                                const std::string& volume);
+
 // Calls RemoveLV, and succeeds once no configured class has the volume. If the volume is not in its
 // class, for example after a change of lvmd.yaml, removes it from the class that has it. Fails with
 // Unavailable if the volume is not found and some class cannot be listed [R-DELETE-2]. Also fails
@@ -20,6 +25,6 @@ namespace lvmd::reconciler {
 // Removes the owner tag, if any, so that the volume is never removed as an orphan (a volume without
 // an object). Fails with Unavailable if the volume is not found and some class cannot be listed
 // [R-DELETE-5].
-[[nodiscard]] Status clear_owner(client::VolumeService& service, const std::string& volume);
+[[nodiscard]] Status clear_owner(client::VolumeService& service, const LogicalVolume& object);
 
 }  // namespace lvmd::reconciler

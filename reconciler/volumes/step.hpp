@@ -74,6 +74,17 @@ struct LookUp : NoArguments {
   static constexpr StepTraits kTraits = volume_step("look up").read_only();
 };
 
+// Looks for the volume of an imported object in all classes, and checks it [R-IMPORT-2].
+struct FindImport : NoArguments {
+  static constexpr StepTraits kTraits = volume_step("find imported volume").read_only().periodic();
+};
+
+// Fails unless an LV has the object's UID as its name. A failure writes no status, because only its
+// absence shows that the object was restored [R-IMPORT-4].
+struct RequireOwnVolume : NoArguments {
+  static constexpr StepTraits kTraits = store_step("look for the volume ID");
+};
+
 // Reads the device classes of spec.vgName, or the default class, from lvmd.
 struct FindClasses : NoArguments {
   static constexpr StepTraits kTraits = volume_step("find classes").read_only();
@@ -150,9 +161,9 @@ struct WriteStatus {
 };
 
 using VolumeStep =
-    std::variant<Nothing, Yield, AddFinalizer, LookUp, FindClasses, FindSource, UnmetPrecondition,
-                 Create, CreateSnapshot, Resize, SetIoLimits, BeginRemoval, Remove, RemoveFinalizer,
-                 ClearOwner, Abandon, WriteStatus>;
+    std::variant<Nothing, Yield, AddFinalizer, LookUp, FindImport, RequireOwnVolume, FindClasses,
+                 FindSource, UnmetPrecondition, Create, CreateSnapshot, Resize, SetIoLimits,
+                 BeginRemoval, Remove, RemoveFinalizer, ClearOwner, Abandon, WriteStatus>;
 
 template <typename... Kinds>
 [[nodiscard]] const StepTraits& traits_of(const std::variant<Kinds...>& step) {

@@ -7,6 +7,7 @@
 #include "lib/base/io_limits.hpp"
 #include "lib/base/log.hpp"
 #include "reconciler/volumes/event.hpp"
+#include "reconciler/volumes/import.hpp"
 #include "reconciler/volumes/removal.hpp"
 
 namespace lvmd::reconciler {
@@ -24,22 +25,25 @@ void VolumeController::reset() {
 
 client::VolumeName VolumeController::name() const {
   const LogicalVolume& object = progress_.seen;
-  return {.name = object.uid,
+  if (const auto& found = observed_.imported;
+      found && found->volume && object.spec.device_class.empty())
+    return {.name = object.volume_id(), .device_class = found->volume->device_class};
+  return {.name = object.volume_id(),
           .device_class = device_class_of(object, observed_.classes.value_or(Classes{}))
                               .value_or(object.spec.device_class)};
 }
 
 void VolumeController::remove_new_volume() {
-  if (!std::exchange(created_, false)) return;
+  if (!std::exchange(created_, false) || object().is_imported()) return;
   const Status removed = service_.remove(name());
   if (removed)
     log::notice(
         fmt::format("{} was deleted during the creation of its volume {}: removed the volume",
-                    to_string(object().key), object().uid));
+                    to_string(object().key), object().volume_id()));
   else if (removed.error().code != Code::kNotFound)
     log::error(fmt::format(
         "{} was deleted during the creation of its volume {}, which cannot be removed: {}",
-        to_string(object().key), object().uid, describe(removed.error())));
+        to_string(object().key), object().volume_id(), describe(removed.error())));
 }
 
 // The device class is persisted with the finalizer, so that it cannot change later [R-OBJ-17].
@@ -54,7 +58,7 @@ Status VolumeController::run(const AddFinalizer& step) {
 template <>
 Status VolumeController::run(const FindClasses& /*step*/) {
   if (object().spec.vg_name.empty()) return find_default_class();
-  ASSIGN_OR_RETURN(const auto found, service_.classes(object().uid));
+  ASSIGN_OR_RETURN(const auto found, service_.classes(object().volume_id()));
   observed_.classes.emplace();
   for (const client::ClassVolumeGroup& entry : found)
     if (entry.volume_group == object().spec.vg_name)
@@ -80,6 +84,25 @@ Status VolumeController::run(const LookUp& /*step*/) {
 }
 
 template <>
+Status VolumeController::run(const FindImport& /*step*/) {
+  ASSIGN_OR_RETURN(observed_.imported, find_import(store_, service_, object()));
+  if (const auto& volume = observed_.imported->volume) observed_.size = volume->size;
+  return {};
+}
+
+template <>
+Status VolumeController::run(const RequireOwnVolume& /*step*/) {
+  const auto found = find_anywhere(service_, object().uid);
+  // The caller would take NotFound and Aborted for errors of the store.
+  if (!found) return fail(Code::kUnavailable, "{}", found.error().message);
+  observed_.has_own_volume = found->has_value();
+  if (observed_.has_own_volume) return {};
+  const Event event = missing_id_event(object());
+  store_.record_event(object(), event);
+  return fail(Code::kFailedPrecondition, "{}", event.message);
+}
+
+template <>
 Status VolumeController::run(const FindSource& /*step*/) {
   const auto found = store_.reread({object().key.group, source_name(object())});
   if (!found && found.error().code != Code::kNotFound) return std::unexpected(found.error());
@@ -88,11 +111,12 @@ Status VolumeController::run(const FindSource& /*step*/) {
                                     .volume_id = found->status.volume_id,
                                     .size = found->status.current_size,
                                     .encryption = found->spec.encryption,
-                                    .uid = found->uid,
+                                    .backup_id = found->volume_id(),
                                     .spec_name = found->spec.name,
                                     .is_snapshot = may_have_snapshot_class(*found),
                                     .snapshot = found->status.snapshot,
-                                    .removal_wanted = found->removal_wanted}
+                                    .removal_wanted = found->removal_wanted,
+                                    .claim = is_protected(*found) ? annotated_claim(*found) : ""}
                            : Source{};
   if (found) source_ = *found;
   return {};
@@ -168,7 +192,7 @@ Status VolumeController::run(const RemoveFinalizer& /*step*/) {
 // [R-DELETE-5]
 template <>
 Status VolumeController::run(const ClearOwner& /*step*/) {
-  RETURN_IF_ERROR(clear_owner(service_, object().uid));
+  RETURN_IF_ERROR(clear_owner(service_, object()));
   observed_.owner_cleared = true;
   return {};
 }

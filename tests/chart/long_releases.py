@@ -72,8 +72,10 @@ def plane(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
 def cluster(plane: ControlPlane) -> Iterator[Cluster]:
     made = Cluster(plane)
     yield made
+    made.kubectl("annotate", "crd", "--all", "lvmd.io/allow-deletion=true")
     for release in json.loads(made.helm("list", "--all-namespaces", "--output=json")):
         made.helm("uninstall", release["name"], f"--namespace={release['namespace']}")
+    made.kubectl("delete", "validatingadmissionpolicies,validatingadmissionpolicybindings", "--all")
     made.kubectl("delete", "crd,csidrivers", "--all")
 
 
@@ -104,9 +106,13 @@ def test_no_release_deletes_or_recreates_what_volumes_need(cluster: Cluster) -> 
     assert cluster.get("daemonsets,deployments,storageclasses", "--all-namespaces")["items"] == []
     assert "kubectl apply" not in cluster.install()
     cluster.uninstall()
-    assert "crds/topolvm.io_logicalvolumes.yaml" in cluster.helm(
+    assert "release-name=other" in cluster.helm(
         "install", "other", helm.CHART, "--set=snapshots.online=true")
+    with pytest.raises(helm.HelmError, match="Transfer them") as refused:
+        cluster.helm("upgrade", "other", helm.CHART)
+    cluster.kubectl(*str(refused.value).rpartition("kubectl ")[2].split())
     cluster.helm("upgrade", "other", helm.CHART)
+    assert f"name: {_CRD}" in cluster.helm("get", "manifest", "other")
     assert cluster.lasting() == before
 
 

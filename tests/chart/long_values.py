@@ -173,3 +173,27 @@ def test_the_classes_of_the_guides(tmp_path: Path, block: str, name: str, parame
     (tmp_path / "values.yaml").write_text(documents.block(block))
     made = render(f"--values={tmp_path / 'values.yaml'}")
     assert f"topolvm.io/{parameter}" in made["StorageClass", name]["parameters"]
+
+
+def test_what_gitops_tools_need() -> None:
+    digest = "@sha256:" + "0" * 64
+    objects = render(
+        f"--set=snapshots.online=true,image.tag=1{digest},image.controllerTag=2{digest}",
+        "--set=storageClasses.lvmd-thin.annotations.a=b,storageClasses.lvmd-thin.default=true",
+        "--set=storageClasses.lvmd-thin.allowVolumeExpansion=false",
+        "--set=snapshots.classes.named.labels.a=b,snapshots.classes.named.annotations.a=b",
+        *(f"--set={each}.podLabels.a=b,{each}.podAnnotations.a=b"
+          for each in ("reconciler", "controller")))
+    assert [containers(objects)[name]["image"] for _, name in (_RECONCILER, _CONTROLLER)] == [
+        f"localhost/lvmd-reconciler:1{digest}", f"localhost/csi-controller:2{digest}"]
+    thin = objects["StorageClass", "lvmd-thin"]
+    assert len(thin["metadata"]["annotations"]) == 2 and thin["allowVolumeExpansion"] is False
+    assert ("VolumeSnapshotClass", "lvmd-thin") not in objects
+    for each in (objects["VolumeSnapshotClass", "named"], objects[_RECONCILER]["spec"]["template"],
+                 objects[_CONTROLLER]["spec"]["template"]):
+        assert each["metadata"]["labels"]["a"] == each["metadata"]["annotations"]["a"] == "b"
+    for (kind, name), each in objects.items():
+        if kind in ("CustomResourceDefinition", "Namespace") or name == "lvmd-deletion":
+            annotations = each["metadata"]["annotations"]
+            assert annotations["argocd.argoproj.io/sync-options"] == "Prune=false,Delete=false"
+            assert annotations["kustomize.toolkit.fluxcd.io/prune"] == "disabled"

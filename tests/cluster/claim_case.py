@@ -76,16 +76,6 @@ class ClaimCase(Case):
         self._seen[claim.volume_name] = self._seen.get(claim.volume_name, 0) + len(found)
         return found
 
-    def assert_repeats(self, claim: Claim, *repeated: str, until: tuple[str, ...]) -> None:
-        """The same for states that are repeated any number of times, before those of `until`."""
-        self.eventually(f"{claim} is {until[-1]}",
-                        lambda: tuple(self._passed(claim)[-len(until):]) == until,
-                        lambda: f"it went through {self._passed(claim)}\n{self.shown(claim)()}")
-        passed = self._passed(claim)
-        again = passed[:-len(until)]
-        self.assertEqual(again, list(repeated) * (len(again) // len(repeated)))
-        self._seen[claim.volume_name] = self._seen.get(claim.volume_name, 0) + len(passed)
-
     def _passed(self, claim: Claim) -> list[str]:
         """The states that no assertion has checked yet."""
         return self.stage.states.of(claim.volume_name)[self._seen.get(claim.volume_name, 0):]

@@ -88,6 +88,7 @@ class Claims(ClaimCase):
                         lambda: claim.volume()["status"]["phase"] == "Released", self.shown(claim))
         self.stage.node.shell(f"lvs {VOLUME_GROUP}/{handle}")
         self.assert_passes(claim)
+        claim.object.annotate("lvmd.io/destroy", handle)
         for kind in ("persistentvolume", "logicalvolumes.topolvm.io"):
             self.stage.plane.kubectl("delete", kind, claim.volume_name, "--timeout=90s")
         self.assert_removed(claim, handle)

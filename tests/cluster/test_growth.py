@@ -54,18 +54,14 @@ class Growth(ClaimCase):
         numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
         self.assert_passes(claim, "Creating", "Created", "VolumeReady", "Published")
         claim.request(_TOO_LARGE)
-        failure = self.eventually(
-            "the growth fails", lambda: claim.logical_volume()["status"].get("csiFailure"),
-            self.shown(claim))
-        self.assertEqual((failure["call"], failure["reason"]),
-                         ("ControllerExpandVolume", "NotEnoughSpace"))
-        self.wait_for_event(claim.handle(), "VolumeExpansionFailed")
+        self.wait_for_event(claim.handle(), "VolumeExpansionFailed", "ControllerExpandVolume")
         self.wait_for_event(claim.uid, "VolumeResizeFailed", "OutOfRange")
 
         claim.request(_LARGER)
-        # Each call of the resizer is another attempt.
-        self.assert_repeats(claim, "Resizing", "Failed", until=("Resizing", "Resized"))
         self.assert_grown(claim)
+        # Each call of the resizer is another attempt, which csi-controller withdraws.
+        states = self.stage.states.of(claim.volume_name)
+        self.assertEqual(states[4:6] + states[-2:], ["Resizing", "Failed", "Resizing", "Resized"])
         self.assert_writes_on(numbers)
         # The resizer repeats the first call at once.
         self.assertEqual([event["message"] for event in self.events(claim.uid)

@@ -34,6 +34,7 @@ class RequestedVolume:
     access: str = ""
     grown: bool = False
     has_copies: bool = False
+    imported_id: str = ""
 
     @property
     def can_have_copies(self) -> bool:
@@ -53,7 +54,8 @@ class RequestedVolume:
 
     def complaints(self, found: dict[str, Any]) -> list[str]:
         """The difference between the object and the desired state."""
-        wanted = {"volumeID": found["metadata"]["uid"], "currentSize": f"{self.size}Mi", "code": 0,
+        wanted = {"volumeID": self.imported_id or found["metadata"]["uid"],
+                  "currentSize": f"{self.size}Mi", "code": 0,
                   "message": "", "Ready": "True", "Resized": "True",
                   "observedGeneration": found["metadata"]["generation"]}
         is_now = {"code": 0, "message": "", **status(found)}
@@ -92,6 +94,21 @@ class Churn:
         chosen = self._some(count, (volume for volume in self.requested.values()
                                     if not volume.has_copies))
         self._delete([volume.name for volume in chosen])
+
+    def restore(self, count: int) -> None:
+        """Creates objects again with a new UID and no status, if they have their volume."""
+        objects = self.objects()
+        for volume in self._some(count, (each for each in self.requested.values()
+                                         if not each.has_copies)):
+            saved = objects[volume.name]
+            if not status(saved).get("volumeID"):
+                continue
+            volume.imported_id = status(saved)["volumeID"]
+            path = f"/apis/{GROUP}/v1/logicalvolumes/{volume.name}"
+            for method, body in (("PATCH", {"metadata": {"annotations": {"lvmd.io/abandon": "true"}}}),
+                                 ("DELETE", None), ("PATCH", {"metadata": {"finalizers": None}})):
+                self._plane.call(method, path, self._plane.admin_token.read_text(), body)
+            self._plane.kubectl("create", "--filename=-", input=json.dumps(saved))
 
     def delete_all(self) -> None:
         self._delete(list(self.requested))

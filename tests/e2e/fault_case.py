@@ -83,7 +83,8 @@ class FaultCase(Case):
             if is_over and all(self.faults.happened().values()):
                 return
             steps = [partial(self.churn.create, 1 if is_over else per_round),
-                     partial(self.churn.grow, changed), partial(self.churn.delete, changed)]
+                     partial(self.churn.grow, changed), partial(self.churn.delete, changed),
+                     partial(self.churn.restore, changed)]
             if number in killed:
                 steps.insert(self.random.randrange(len(steps) + 1), partial(self.kill))
             for step in steps:
@@ -141,13 +142,13 @@ class FaultCase(Case):
     def requested_volumes(self, volumes: Volumes) -> Volumes:
         """LVM's report of the objects' volumes, without the UUID, which LVM chooses."""
         objects = self.churn.objects()
-        uids = {name: found["metadata"]["uid"] for name, found in objects.items()}
-        return {uids[volume.name]: {
-            "lv_name": uids[volume.name],
-            "lv_uuid": volumes.get(uids[volume.name], {}).get("lv_uuid"),
+        ids = {name: found["status"]["volumeID"] for name, found in objects.items()}
+        return {ids[volume.name]: {
+            "lv_name": ids[volume.name],
+            "lv_uuid": volumes.get(ids[volume.name], {}).get("lv_uuid"),
             "lv_size": volume.size * MIB,
             "pool_lv": "pool" if volume.device_class == "thin" else "",
-            "origin": uids[volume.source] if volume.source else "",
+            "origin": ids[volume.source] if volume.source else "",
         } for volume in self.churn.requested.values()}
 
     def capacity_complaints(self) -> list[str]:

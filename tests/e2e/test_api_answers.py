@@ -40,6 +40,7 @@ class ApiAnswers(Case):
         self.addCleanup(self.stage.plane.apply, _CRD_FILE)
         self.addCleanup(self.stage.reconciler.start)
         self.stage.reconciler.stop()
+        self.stage.plane.kubectl("annotate", "crd", _CRD, "lvmd.io/allow-deletion=true")
         self.stage.plane.kubectl("delete", "crd", _CRD)
         self.stage.reconciler.start()
         present = self.volume("-present")

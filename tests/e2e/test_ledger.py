@@ -83,26 +83,8 @@ class Ledger(Case):
         self.assert_no_volume(lost_uid)
 
     @pytest.mark.long
-    def test_an_orphan_goes_when_that_is_switched_on_and_not_while_in_use(self) -> None:
-        """[R-LEDG-5, R-CLI-12]"""
-        volume = self.volume()
-        uid = volume.create(self.spec("8Mi"))
-        self.wait_for_size(volume, "8Mi")
-        free, held = self.orphan(self.own()), self.orphan(self.own())
-        unit = "case-orphan-holder"
-        self.addCleanup(self.stage.machine.run, f"systemctl stop {unit}.service")
-        self.shell(f"systemd-run --quiet --unit={unit} sh -c 'exec sleep infinity <{held}'")
-        self.addCleanup(self.restart)
-        self.restart("--remove-orphans-after=10s")
-        self.eventually("the free one is removed", lambda: free.rpartition("/")[2] not in
-                        self.stage.volumes(), self.page)
-        self.eventually("the held one was tried", lambda: (
-            f"cannot remove the orphaned volume {held}" in self.stage.reconciler.log()), self.page)
-        self.assertIn(held.rpartition("/")[2], self.stage.volumes())
-        self.assert_volume(uid, 8 * MIB)
-
-    def test_only_what_was_made_for_this_store_and_node_is_removed(self) -> None:
-        """[R-LEDG-5, R-LEDG-6, R-LEDG-7, R-DELETE-5, P-OWNER-2]"""
+    def test_no_orphan_is_removed(self) -> None:
+        """[R-CLI-12, R-LEDG-5, R-LEDG-6, R-LEDG-7, R-DELETE-5, P-OWNER-2]"""
         lost, abandoned, elsewhere = (self.volume(suffix) for suffix in (
             "-lost", "-abandoned", "-elsewhere"))
         lost_uid, abandoned_uid = (volume.create(self.spec("8Mi")) for volume in (lost, abandoned))
@@ -118,15 +100,12 @@ class Ledger(Case):
         elsewhere_uid = elsewhere.create({**self.spec("8Mi"), "nodeName": "elsewhere"})
         stay = [self.orphan(self.own(), elsewhere_uid), self.orphan(f"kube/{uuid.uuid4()}"),
                 self.orphan(f"directory/{uuid.uuid4()}"), self.orphan(),
-                f"/dev/{VOLUME_GROUP}/{abandoned_uid}"]
+                f"/dev/{VOLUME_GROUP}/{abandoned_uid}", f"/dev/{VOLUME_GROUP}/{lost_uid}"]
         self.let_go_by_hand(lost)
         self.addCleanup(self.restart)
         self.restart("--remove-orphans-after=10s")
-        self.eventually("the lost one is removed", lambda: lost_uid not in self.stage.volumes(),
+        self.eventually("the reconciler warns", lambda: "only warns" in self.stage.reconciler.log(),
                         self.page)
-        self.eventually("the other node's is left", lambda: (
-            f"{stay[0]}: it belongs to an object of another node" in self.stage.reconciler.log()),
-            self.page)
         left = self.stage.volumes()
         for path in stay:
             self.assertIn(path.rpartition("/")[2], left)

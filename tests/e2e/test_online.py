@@ -3,11 +3,14 @@ rules of docs/internals/reconciler.md; more cases are in long_online.py."""
 
 from __future__ import annotations
 
+import pytest
+
 from .case import MIB, condition, status
 from .online_case import SnapshotCase, snapshot_of
 from .online_snapshots import REPOSITORIES
 
 
+@pytest.mark.long
 class Online(SnapshotCase):
     def test_stored_restored_and_deleted(self) -> None:
         """[R-ONLINE-2, R-ONLINE-3, R-ONLINE-5, R-ONLINE-7, R-ONLINE-8, R-ONLINE-9, P-XFER-25]"""

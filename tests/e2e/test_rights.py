@@ -104,6 +104,23 @@ class Rights(ClusterCase):
             self.assert_allowed(self.patch(target, {"status": {"volumeID": "older", "code": 9}}))
             self.assert_forbidden(self.patch(target, {"status": {"volumeID": uid}}), "volumeID")
 
+    def test_the_volume_id_is_not_the_nodes_choice(self) -> None:
+        """[R-RIGHT-2]"""
+        def label(value: str | None) -> dict[str, Any]:
+            return {"metadata": {"labels": {"lvmd.io/volume-id": value}}}
+
+        volume = self.volume()
+        uid = volume.create({"nodeName": HERE, "size": "1Gi"})
+        self.assert_forbidden(self.patch(path(volume), label("victim")), "volume-id")
+        self.assert_allowed(self.patch(path(volume), label(uid)))
+        self.assert_allowed(
+            self.patch(path(volume), label("older"), self.plane.admin_token.read_text()))
+        for value in (uid, "victim", "", None):
+            self.assert_forbidden(self.patch(path(volume), label(value)), "volume-id")
+        target = path(volume, "/status")
+        self.assert_forbidden(self.patch(target, {"status": {"volumeID": uid}}), "volumeID")
+        self.assert_allowed(self.patch(target, {"status": {"volumeID": "older"}}))
+
     def test_a_finished_restore_stays_finished(self) -> None:
         """[R-RIGHT-10]"""
         for group in GROUPS:
@@ -128,6 +145,8 @@ class Rights(ClusterCase):
         for metadata in (
             {"annotations": {"lvmd.io/source-volume": "victim"}},
             {"annotations": {"lvmd.io/snapshot-mode": "online"}},
+            *({"annotations": {f"lvmd.io/{key}": "false"}}
+              for key in ("protected", "destroy", "claim", "persistent-volume")),
             {"annotations": None},
             {"labels": {"example.com/new": "yes"}},
             {"finalizers": None},

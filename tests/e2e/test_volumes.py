@@ -19,7 +19,8 @@ class Volumes(Case):
         self.assertEqual(status(made)["volumeID"], uid)
         self.assertEqual(finalizers(made), [f"{group}/logicalvolume"])
         self.assertEqual(made["metadata"]["labels"],
-                         {"app.kubernetes.io/created-by": "topolvm-controller"})
+                         {"app.kubernetes.io/created-by": "topolvm-controller",
+                          "lvmd.io/volume-id": uid})
         self.assert_volume(uid, 104 * MIB)
 
         volume.change(size="200Mi")

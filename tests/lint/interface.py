@@ -18,7 +18,7 @@ LIST = ROOT / "tests/lint/interface.txt"
 _PROGRAMS = {"lvmd": "lvmd", "reconciler": "lvmd-reconciler", "csi_controller": "csi-controller",
              "lvmctl": "lvmctl"}
 _METRIC = r'"((?:lvmd|topolvm|controller_runtime)_[a-z_]+)"'
-_FLAG = re.compile(r'(?:add_subcommand\(\s*"|\bcommand\(\w+, "|"(?:-\w,)?(?=--\w))([\w-]+)"')
+_FLAG = re.compile(r'(?:add_subcommand\(\s*"|\bcommand\(\s*\w+, "|"(?:-\w,)?(?=--\w))([\w-]+)"')
 _LABEL = re.compile(r'\.name = "([a-z_]+)", \.value|\{\{?"([a-z_]+)", |(\w+)=\\"')
 _YAML_KEY = re.compile(
     r'(?:\b(?:text|required_text|boolean|number|whole_number|words|items|mapping|mappings)\('

@@ -70,19 +70,18 @@ TEST_CASE("a volume is created, found, grown and deleted by its handle [C-CALL-1
 TEST_CASE("an object names its claim, which a repeated request need not match [C-OBJ-7]",
           "[rpc][csi]") {
   ControllerRig rig;
-  const auto annotations_after = [&rig](const std::string& volume, const std::string& claim) {
+  const auto claim_after = [&rig](const std::string& volume, const std::string& claim) {
     csi_v1::CreateVolumeRequest request = volume_request(volume);
     (*request.mutable_parameters())["csi.storage.k8s.io/pvc/namespace"] = "shop";
     (*request.mutable_parameters())["csi.storage.k8s.io/pvc/name"] = claim;
     REQUIRE(send(*rig.controller, &Stub::CreateVolume, request).status.ok());
-    return rig.objects.find(volume)->annotations;
+    return annotation_of(*rig.objects.find(volume), api::kClaimAnnotation);
   };
-  const api::StringMap named{{"lvmd.io/claim", "shop/data"}};
-  CHECK(annotations_after("pvc-1", "data") == named);
-  CHECK(annotations_after("pvc-1", "other") == named);
+  CHECK(claim_after("pvc-1", "data") == "shop/data");
+  CHECK(claim_after("pvc-1", "other") == "shop/data");
   create(rig, "pvc-old");
-  CHECK(annotations_after("pvc-old", "data").empty());
-  CHECK(annotations_after("pvc-invalid", "two words").empty());
+  CHECK(claim_after("pvc-old", "data").empty());
+  CHECK(claim_after("pvc-invalid", "two words").empty());
 }
 
 TEST_CASE("growth: a block device needs no step on the node, and nothing shrinks [C-GROW-4]",

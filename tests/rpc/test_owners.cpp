@@ -109,6 +109,18 @@ TEST_CASE("an invalid owner, and a volume that does not exist, are refused [P-OW
   CHECK(stage.listed().owner().empty());
 }
 
+TEST_CASE("the claim and the PersistentVolume are replaced with the owner [P-TAG-11]", "[rpc]") {
+  Stage stage;
+  const client::VolumeName one{.name = "one", .device_class = "thick"};
+  REQUIRE(stage.service->create(one, "", {kExtent}, kOwner, "", "shop/first"));
+  REQUIRE(stage.service->set_owner(one, kOwner, "shop/second", "name=a&options=b#2cc"));
+  REQUIRE(stage.service->set_owner(one, ""));
+  CHECK(stage.service->set_owner(one, kOwner, "shop/third", "a,b").error().reason ==
+        reason::kInvalidTag);
+  CHECK(stage.listed().status().claim() == "shop/second");
+  CHECK(stage.listed().status().persistent_volume() == "name=a&options=b#2cc");
+}
+
 TEST_CASE("a volume keeps the claim of its creation, and copies do not inherit it [P-TAG-10]",
           "[rpc]") {
   Stage stage;

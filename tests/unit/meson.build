@@ -179,6 +179,7 @@ unit_sources = files(
   'csi_controller/service/test_creation.cpp',
   'csi_controller/service/test_desired_object.cpp',
   'csi_controller/service/test_node_cleanup.cpp',
+  'csi_controller/service/test_protection.cpp',
   'csi_controller/service/test_object_feed.cpp',
   'csi_controller/service/test_paging.cpp',
   'csi_controller/service/test_parameters.cpp',
@@ -230,6 +231,7 @@ unit_sources = files(
   'reconciler/volumes/test_device_class.cpp',
   'reconciler/volumes/test_event.cpp',
   'reconciler/volumes/test_plan.cpp',
+  'reconciler/volumes/test_import.cpp',
   'reconciler/volumes/test_source.cpp',
   'lvmctl/test_lvmctl.cpp',
 )

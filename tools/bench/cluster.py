@@ -84,6 +84,7 @@ def _measure(stage: ClusterStage, size: dict[str, Any]) -> Iterator[dict[str, An
         with step("an idle node"), stage.counted() as idle:
             time.sleep(_IDLE_SECONDS)
         yield {"idle_requests": idle[RECONCILER].total() / len(REAL_NODES),
+               "idle_controller_requests": idle[OURS].total(),
                RECONCILER: usage(stage.reconcilers[0])}
         with step("a restart of the API server"):
             yield {"mib_after_second_list": _list_again(stage, driver)}
@@ -102,6 +103,8 @@ def _life_of_a_volume(stage: ClusterStage) -> tuple[dict[str, Object], dict[str,
     with stage.counted() as requests:
         _bind(stage, [name], REAL_NODES[0])
         claim = client.must("GET", f"{CLAIMS}/{name}")
+        seconds_until("the PersistentVolume is recorded",
+                      lambda: "lvmd.io/persistent-volume" in str(client.items(VOLUMES)))
         model = {"claim": claim, **{
             kind: client.must("GET", f"{path}/{claim['spec']['volumeName']}")
             for kind, path in (("volume", PERSISTENT_VOLUMES), ("object", VOLUMES))}}

@@ -28,6 +28,7 @@ PLOTS: dict[str, dict[str, Figure]] = {
 }
 _OTHERS: dict[str, Figure] = {
     "requests of an idle node in 30 s, except watches": ("idle_requests",),
+    "the same of csi-controller": ("idle_controller_requests",),
     "csi-controller after a second list: peak memory, MiB": ("mib_after_second_list",),
     **{f"{name}, ms": ("call_milliseconds", name)
        for name in ("/metrics", "ListSnapshots", "GetCapacity")},

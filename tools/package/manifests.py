@@ -28,6 +28,7 @@ _FILES = (
       for name in ("admission-policy", "csidriver", "deployment", "namespace", "rbac")),
     *((f"online-snapshots/{name}.yaml", f"online-snapshots/{name}.yaml", "")
       for name in ("admission-policy", "namespace", "rbac")),
+    ("deletion-policy.yaml", "crds/deletion-policy.yaml", ""),
     ("online-snapshots/crd.yaml", "crds/snapshotbackupstorages.yaml", ""),
     ("monitoring/podmonitor.yaml", "monitoring/reconciler.yaml", ""),
     ("csi/monitoring/podmonitor.yaml", "monitoring/controller.yaml", ""),

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "lib/base/reason.hpp"
@@ -17,6 +18,7 @@
 #include "lvmd/model/ownership.hpp"
 #include "lvmd/server/rpc.hpp"
 #include "lvmd/volumes/service/change_call.hpp"
+#include "lvmd/volumes/service/status_service.hpp"
 
 namespace lvmd::volumes {
 namespace {
@@ -72,6 +74,15 @@ Result<CheckedChange> check_owner_change(const model::ClassCatalog& catalog,
   tags.set_device_class(device_class->name);
   tags.add_replace(std::string{model::kOwnerKey});
   if (!request.owner().empty()) tags.add_add(model::owner_tag(request.owner()));
+  for (const auto& [field, value, make_tag] :
+       {std::tuple{"claim", request.claim(), &model::claim_tag},
+        {"persistent_volume", request.persistent_volume(), &model::persistent_volume_tag}}) {
+    if (value.empty()) continue;
+    const std::string tag = make_tag(value);
+    RETURN_IF_ERROR(model::check_lvm_tag(field, tag));
+    tags.add_replace(std::string{model::private_key(tag)});
+    tags.add_add(tag);
+  }
   return change;
 }
 
@@ -106,6 +117,7 @@ v1::ListVolumesResponse list_volumes_with_owners(const model::ClassCatalog& cata
       volume.set_path(lv.path);
       volume.set_size_bytes(static_cast<std::int64_t>(model::usable_size(lv).value));
       if (const auto owner = model::owner_of(lv.tags)) volume.set_owner(std::string{*owner});
+      fill_volume(*volume.mutable_status(), lv);
     }
   }
   for (auto& [path, volume] : volumes) *response.add_volumes() = std::move(volume);

@@ -26,30 +26,6 @@ const model::DeviceClass* class_of(const model::ClassCatalog& catalog,
   return found;
 }
 
-void fill_volume(v1::VolumeStatus& status, const model::LogicalVolume& lv) {
-  status.set_name(lv.name);
-  status.set_size_bytes(model::usable_size(lv).value);
-  const model::Format format = model::format_of(lv.tags);
-  status.set_encrypted(format.encrypted);
-  status.set_mkfs_option_class(format.mkfs_option_class);
-  if (const IoLimits limits = model::io_limits_of(lv); !limits.is_unlimited())
-    status.set_io_limits(to_string(limits));
-  status.set_thin_pool(lv.pool);
-  status.set_read_only(!lv.writable);
-  if (lv.is_active()) {
-    status.set_dev_major(lv.device->major);
-    status.set_dev_minor(lv.device->minor);
-  }
-  const model::ContentRecord content = model::content_of(lv);
-  status.set_fs_type(content.fs_type);
-  status.set_raw_block(content.mode == model::VolumeMode::kBlock);
-  status.set_managed(model::is_managed(lv));
-  status.set_owner(std::string{model::owner_of(lv.tags).value_or("")});
-  status.set_claim(std::string{model::claim_of(lv.tags).value_or("")});
-  status.set_restore(std::string{model::restore_begun(lv.tags).value_or("")});
-  for (const std::string& tag : model::caller_tags(lv.tags)) status.add_tags(tag);
-}
-
 void fill_pool(v1::ThinPoolStatus& status, const model::VolumeGroup& group,
                const model::LogicalVolume& pool) {
   status.set_name(pool.name);
@@ -140,6 +116,31 @@ v1::NodeStatus node_status(Backend& backend, bool with_volumes) {
 }
 
 }  // namespace
+
+void fill_volume(v1::VolumeStatus& status, const model::LogicalVolume& lv) {
+  status.set_name(lv.name);
+  status.set_size_bytes(model::usable_size(lv).value);
+  const model::Format format = model::format_of(lv.tags);
+  status.set_encrypted(format.encrypted);
+  status.set_mkfs_option_class(format.mkfs_option_class);
+  if (const IoLimits limits = model::io_limits_of(lv); !limits.is_unlimited())
+    status.set_io_limits(to_string(limits));
+  status.set_thin_pool(lv.pool);
+  status.set_read_only(!lv.writable);
+  if (lv.is_active()) {
+    status.set_dev_major(lv.device->major);
+    status.set_dev_minor(lv.device->minor);
+  }
+  const model::ContentRecord content = model::content_of(lv);
+  status.set_fs_type(content.fs_type);
+  status.set_raw_block(content.mode == model::VolumeMode::kBlock);
+  status.set_managed(model::is_managed(lv));
+  status.set_owner(std::string{model::owner_of(lv.tags).value_or("")});
+  status.set_claim(std::string{model::claim_of(lv.tags).value_or("")});
+  status.set_persistent_volume(std::string{model::persistent_volume_of(lv.tags).value_or("")});
+  status.set_restore(std::string{model::restore_begun(lv.tags).value_or("")});
+  for (const std::string& tag : model::caller_tags(lv.tags)) status.add_tags(tag);
+}
 
 server::UnaryReactor* StatusService::GetStatus(server::Context* context,
                                                const v1::GetStatusRequest* request,

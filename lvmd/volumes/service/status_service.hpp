@@ -8,6 +8,9 @@
 
 namespace lvmd::volumes {
 
+// Sets all fields but the device class and the origin.
+void fill_volume(v1::VolumeStatus& status, const model::LogicalVolume& lv);
+
 class StatusService final : public v1::StatusService::CallbackService {
  public:
   // `backend` and `host` must outlive the service.

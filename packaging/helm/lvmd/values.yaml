@@ -6,8 +6,10 @@ image:
   # `localhost` stands for images that you have imported on every node.
   # `./dev image --push REGISTRY` copies them to a registry.
   registry: localhost
-  # The default is the chart's appVersion.
+  # The default is the chart's appVersion. TAG@sha256:DIGEST pins the image of lvmd-reconciler.
   tag: ""
+  # The same for csi-controller. The default is `tag` without its digest.
+  controllerTag: ""
   # These two apply to the sidecars, too.
   pullPolicy: IfNotPresent
   pullSecrets: []
@@ -32,6 +34,8 @@ reconciler:
   tolerations:
     - operator: Exists
   priorityClassName: system-node-critical
+  podAnnotations: {}
+  podLabels: {}
 
 controller:
   # If false, the chart installs no CSI driver and no classes.
@@ -58,6 +62,8 @@ controller:
     - {key: CriticalAddonsOnly, operator: Exists}
     - {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}
   priorityClassName: system-cluster-critical
+  podAnnotations: {}
+  podLabels: {}
 
 # The containers of the Kubernetes project in the pods of csi-controller. extraArgs follow the
 # chart's own flags, so they override them.
@@ -73,7 +79,8 @@ sidecars:
   attacher: {tag: v4.12.0, extraArgs: []}
 
 # By name. To omit one of these, set it to null. The other keys of a class are default, fsType,
-# reclaimPolicy, volumeBindingMode, mountOptions, parameters, mkfsOptionClass, ioLimits, and
+# reclaimPolicy, volumeBindingMode, mountOptions, parameters, mkfsOptionClass, ioLimits,
+# annotations, labels, allowVolumeExpansion, allowedTopologies, and
 # encryption: {secretName: NAME, secretNamespace: NAMESPACE}.
 storageClasses:
   lvmd-thick:
@@ -88,8 +95,8 @@ volumeAttributesClasses: {}
 snapshots:
   # Runs csi-snapshotter.
   enabled: true
-  # VolumeSnapshotClasses by name. The chart creates them if the cluster serves that kind. The other
-  # keys of a class are default and parameters.
+  # VolumeSnapshotClasses by name. The chart creates this one only if the cluster serves that kind.
+  # The other keys of a class are default, parameters, annotations and labels.
   classes:
     lvmd-thin:
       deletionPolicy: Delete

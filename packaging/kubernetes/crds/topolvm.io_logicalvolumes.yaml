@@ -13,6 +13,8 @@ metadata:
     app.kubernetes.io/part-of: lvmd
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   group: topolvm.io
   scope: Cluster
@@ -162,7 +164,7 @@ spec:
                 name:
                   description: >-
                     The name of the persistent volume or snapshot that uses the volume. It is not
-                    the name of the LVM volume, which is the UID of this object.
+                    the name of the LVM volume, which is status.volumeID.
                   type: string
                 nodeName:
                   description: >-
@@ -369,7 +371,7 @@ spec:
                       description: The snapshot in the repository.
                       type: string
                     backupID:
-                      description: The UID of the object that requested the backup.
+                      description: The volume ID of the object that requested the backup.
                       type: string
                     version:
                       description: The storage format.

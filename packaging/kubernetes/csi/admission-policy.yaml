@@ -1,7 +1,7 @@
 # `./dev manifests` generates this file from the chart's controller/admission-policy.yaml.
 # Restricts the permissions of rbac.yaml to what csi-controller writes. It can create and delete
-# LogicalVolumes. Of an existing one it can only change the size, the IO limits and the annotation
-# that requests an expansion, and release it once it is being deleted. So a compromised
+# LogicalVolumes. Of an existing one it can only change the size, the IO limits and its own
+# annotations, add a missing volume ID, and release it once it is being deleted. So a compromised
 # csi-controller cannot report a volume that does not exist.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -34,6 +34,10 @@ spec:
       expression: "has(oldObject.metadata.annotations) ? oldObject.metadata.annotations : {}"
     - name: newAnnotations
       expression: "has(object.metadata.annotations) ? object.metadata.annotations : {}"
+    - name: oldLabels
+      expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+    - name: newLabels
+      expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
     - name: oldFinalizers
       expression: "has(oldObject.metadata.finalizers) ? oldObject.metadata.finalizers : []"
     - name: newFinalizers
@@ -50,17 +54,22 @@ spec:
       reason: Forbidden
       message: csi-controller may change nothing in the spec of a LogicalVolume except the size and ioLimits
     - expression: >-
-        variables.newAnnotations.all(key, key == variables.resizeRequest
+        variables.newAnnotations.all(key, key in [variables.resizeRequest, 'lvmd.io/claim',
+        'lvmd.io/persistent-volume', 'lvmd.io/volume-content']
+        || (key == 'lvmd.io/protected' && variables.newAnnotations[key] == 'true')
+        || (key == 'lvmd.io/destroy' && variables.newAnnotations[key] == oldObject.metadata.uid)
         || (key in variables.oldAnnotations
         && variables.oldAnnotations[key] == variables.newAnnotations[key]))
         && variables.oldAnnotations.all(key, key in variables.newAnnotations)
       reason: Forbidden
       messageExpression: >-
         'csi-controller may change no annotation of a LogicalVolume except '
-        + variables.resizeRequest
+        + variables.resizeRequest + ', those that describe its claim, lvmd.io/protected=true and '
+        + 'lvmd.io/destroy=UID'
     - expression: >-
-        has(object.metadata.labels) == has(oldObject.metadata.labels)
-        && (!has(object.metadata.labels) || object.metadata.labels == oldObject.metadata.labels)
+        variables.oldLabels.all(key, variables.oldLabels[?key] == variables.newLabels[?key])
+        && variables.newLabels.all(key, key in variables.oldLabels
+        || (key == 'lvmd.io/volume-id' && !has(oldObject.status)))
         && (variables.newFinalizers == variables.oldFinalizers
         || (has(oldObject.metadata.deletionTimestamp) && variables.newFinalizers ==
         variables.oldFinalizers.filter(name, name != request.resource.group + '/logicalvolume')))
@@ -70,7 +79,8 @@ spec:
       reason: Forbidden
       message: >-
         csi-controller may change neither labels nor finalizers nor ownerReferences of a LogicalVolume,
-        except that it may remove the reconciler's finalizer from one that is being deleted
+        except that it may remove the reconciler's finalizer from one that is being deleted, and add
+        lvmd.io/volume-id to one that has no status
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -9,3 +9,5 @@ metadata:
     app.kubernetes.io/part-of: lvmd
   annotations:
     helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled

@@ -83,7 +83,7 @@ class WatchedDirectory final : public DirectoryStore {
         object.status = status->second;
       references.push_back(
           {.key = key,
-           .uid = record.uid,
+           .volume_id = record.uid,
            .device_class = record.device_class,
            .vg_name = {},
            .has_volume = record.created && !record.removing && !is_backed_up(object)});

@@ -43,22 +43,6 @@ Status visit_all_objects(HttpClient& http, Group group,
   return {};
 }
 
-// Lists the volume names of all nodes in both API groups. A group without a CRD has no objects.
-Result<std::set<std::string>> list_volume_names(HttpClient& http) {
-  std::set<std::string> names;
-  for (const Group group : {Group::kTopolvm, Group::kLegacy}) {
-    const Status listed =
-        visit_all_objects(http, group, [&](const nlohmann::json& object) -> Status {
-          names.insert(string_member(member(object, "metadata"), "uid"));
-          names.insert(string_member(member(object, "status"), "volumeID"));
-          return {};
-        });
-    if (!listed && listed.error().code != Code::kNotFound) return std::unexpected(listed.error());
-  }
-  names.erase("");
-  return names;
-}
-
 Result<std::vector<LogicalVolume>> list_copies(HttpClient& http, const Key& source) {
   std::vector<LogicalVolume> dependents;
   const Status listed =
@@ -120,9 +104,11 @@ class KubeStore final : public VolumeStore {
     return is_ready() ? std::optional{std::move(references)} : std::nullopt;
   }
 
+  // [R-LEDG-5]
   Result<std::set<std::string>> all_volume_names() override {
-    const std::lock_guard lock{lister_mutex_};
-    return list_volume_names(lister_);
+    return fail(Code::kFailedPrecondition,
+                "a PersistentVolume may use a volume that has no object, so --remove-orphans-after "
+                "only warns in a cluster: run `lvmctl export` or `lvmctl remove`");
   }
 
   Result<std::vector<LogicalVolume>> dependents_of(const LogicalVolume& source) override {
@@ -133,7 +119,7 @@ class KubeStore final : public VolumeStore {
   // Unlike the Node's name, its UID differs between clusters and after the Node is recreated.
   std::string owner() const override {
     const std::string uid = node_.uid();
-    return uid.empty() ? uid : "kube/" + uid;
+    return uid.empty() ? uid : std::string{kKubeOwnerPrefix} + uid;
   }
 
   Result<LogicalVolume> reread(const Key& key) override {

@@ -43,16 +43,20 @@ std::string finalizer_patch(const LogicalVolume& object) {
   std::vector<std::string> finalizers = object.finalizers;
   const std::string ours = finalizer_of(object.key.group);
   if (std::ranges::count(finalizers, ours) == 0) finalizers.push_back(ours);
-  json metadata{{"resourceVersion", object.resource_version},
-                {"finalizers", finalizers},
-                {"labels", {{std::string{kCreatedByLabel}, kCreatedByValue}}}};
+  json metadata{
+      {"resourceVersion", object.resource_version},
+      {"finalizers", finalizers},
+      {"labels",
+       {{std::string{kCreatedByLabel}, kCreatedByValue}, {kVolumeIdLabel, object.volume_id()}}}};
   // The class is stored only before the volume is created, because the spec no longer determines it
   // afterwards. Nothing is stored while the class for spec.vgName is unknown.
   const bool has_class = !object.spec.device_class.empty() || object.spec.vg_name.empty();
-  if (!has_volume(object) && has_class)
+  if (object.is_imported() || (!has_volume(object) && has_class))
     metadata["annotations"][std::string{kDeviceClassAnnotation}] = object.spec.device_class;
   if (!object.restore_from.empty())
     metadata["annotations"][std::string{kRestoreFromAnnotation}] = object.restore_from;
+  if (const auto backup = backup_of(object))
+    metadata["annotations"][kBackupAnnotation] = to_string(*backup);
   return to_body({{"metadata", std::move(metadata)}});
 }
 

@@ -9,8 +9,8 @@
 
 namespace lvmd::reconciler::kube_store {
 
-// Adds the reconciler's finalizer and label, and the annotations that store the chosen device class
-// and the backup to restore [R-ONLINE-2]. Keeps other finalizers.
+// Adds the reconciler's finalizer and labels, and the annotations for the device class, the backup
+// to restore [R-ONLINE-2] and the object's own backup [R-IMPORT-5]. Keeps other finalizers.
 [[nodiscard]] std::string finalizer_patch(const LogicalVolume& object);
 
 // Removes the reconciler's finalizer and keeps the others.

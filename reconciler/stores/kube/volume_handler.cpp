@@ -4,6 +4,7 @@
 #include <ranges>
 #include <set>
 
+#include "lib/api/persistent_volume_record.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/object_json.hpp"
@@ -54,10 +55,16 @@ std::vector<VolumeReference> ObjectCache::volume_references() const {
   for (const auto& [key, object] : objects_)
     references.push_back(
         {.key = key,
-         .uid = object.uid,
+         .volume_id = object.volume_id(),
          .device_class = object.spec.device_class,
          .vg_name = object.spec.vg_name,
-         .has_volume = has_volume(object) && !object.removal_wanted && !is_backed_up(object)});
+         .has_volume = has_volume(object) && !object.removal_wanted && !is_backed_up(object) &&
+                       object.status.volume_id == object.volume_id(),
+         .is_imported = object.is_imported(),
+         .is_in_status = object.is_imported() && has_volume(object),
+         .claim = annotated_claim(object),
+         .persistent_volume = to_string(
+             parse_persistent_volume_record(annotation_of(object, kPersistentVolumeAnnotation)))});
   return references;
 }
 

@@ -160,6 +160,8 @@ class FakeService : public client::VolumeService {
   // The claims for which volumes were created.
   std::map<std::string, std::string> claims;
   std::map<std::string, client::VolumeFormat> formats;
+  // Those of every volume in the inventory.
+  std::optional<VolumeDetails> details;
   bool knows_owners = true;
   std::vector<UnusableClass> unusable;
   // set_owner() calls this at its end.
@@ -194,7 +196,8 @@ class FakeService : public client::VolumeService {
                              .name = name,
                              .path = "/dev/vg0/" + name,
                              .size = size,
-                             .owner = owners.contains(name) ? owners.at(name) : ""});
+                             .owner = owners.contains(name) ? owners.at(name) : "",
+                             .details = details});
     return all;
   }
   Result<Quantity> create(const client::VolumeName& volume, const std::string& option_class,
@@ -234,7 +237,9 @@ class FakeService : public client::VolumeService {
     calls.push_back("expand file system " + volume.name);
     return fail(Code::kFailedPrecondition, "{} is not mounted", volume.name);
   }
-  Status set_owner(const client::VolumeName& volume, const std::string& owner) override {
+  Status set_owner(const client::VolumeName& volume, const std::string& owner,
+                   const std::string& /*claim*/,
+                   const std::string& /*persistent_volume*/) override {
     calls.push_back("owner " + volume.name + " " + owner);
     if (error) return std::unexpected(*error);
     owners[volume.name] = owner;

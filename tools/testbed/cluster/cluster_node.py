@@ -64,12 +64,13 @@ class ClusterNode:
         self.is_on = True
 
     def start_kubelet(self) -> None:
-        """Starts kubelet for the first time. kubelet creates the Node object."""
+        """Starts kubelet as `name`. kubelet creates the Node object."""
         self.machine.write_file("/etc/kubernetes/kubelet.conf",
                                 self._plane.kubelet_kubeconfig(self.name).encode(), mode=0o600)
         self.node.shell(
-            f"sed --in-place 's/--hostname-override={NODE}/--hostname-override={self.name}/' "
+            f"sed --in-place 's/--hostname-override=[^ ]*/--hostname-override={self.name}/' "
             "/etc/systemd/system/kubelet.service && systemctl daemon-reload && "
+            "sed --in-place /^port:/d /etc/kubernetes/kubelet.yaml && "
             f"echo 'port: {self._port}' >>/etc/kubernetes/kubelet.yaml && "
             "systemctl enable --now kubelet.service")
 

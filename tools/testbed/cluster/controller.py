@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import shutil
+import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -50,7 +52,7 @@ class Controller:
                  progress: Callable[[str], None],
                  flags: Mapping[str, Sequence[str]] | None = None) -> None:
         self.plane = plane
-        self._token = token
+        self.token = token
         self._flags = {**_FLAGS, **(flags or {})}
         self._workdir = workdir
         self.progress = progress
@@ -87,7 +89,7 @@ class Controller:
 
     def start(self) -> None:
         file = self._workdir / f"{csi_controller.ACCOUNT}.kubeconfig"
-        kubeconfig = csi_controller.write_kubeconfig(self.plane, self._token, file)
+        kubeconfig = csi_controller.write_kubeconfig(self.plane, self.token, file)
         for container in self._containers:
             name = container["name"]
             arguments = [word.replace("/csi/csi.sock", str(self.socket))
@@ -113,6 +115,14 @@ class Controller:
         while self._processes:
             self._processes.pop().kill()
         self.start()
+
+    def call(self, method: str, **request: Any) -> str:
+        """The response of csi.v1.Controller as JSON, or the error."""
+        return subprocess.run(
+            [build("grpcurl", paths.CACHE / "go", self.progress), "-plaintext", "-max-time", "60",
+             "-import-path", paths.ROOT / "protos", "-proto", "csi.proto", "-d", json.dumps(request),
+             f"unix://{self.socket}", f"csi.v1.Controller/{method}"], stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, check=False).stdout.strip()
 
     def describe(self) -> str:
         """Returns which processes have exited and the end of each log, for a failure message."""

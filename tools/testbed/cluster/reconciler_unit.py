@@ -40,7 +40,7 @@ class ReconcilerUnit:
 
     def install(self, server: str, ca: Path, token: bytes, node: str) -> None:
         """Creates its user, its unit and the files that it needs to reach the API `server`."""
-        self._shell(f"echo 'u {USER} - - -' | systemd-sysusers - && mkdir {_DIRECTORY}")
+        self._shell(f"echo 'u {USER} - - -' | systemd-sysusers - && mkdir -p {_DIRECTORY}")
         self.set_authority(ca)
         self.set_token(token)
         self._node = node

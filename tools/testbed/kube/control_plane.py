@@ -129,10 +129,11 @@ class ControlPlane:
                  trace: TracebackType | None) -> None:
         self._stop()
 
-    def restart(self) -> None:
+    def restart(self, meanwhile: Callable[[Path], object] = lambda data: None) -> None:
         """Ends all servers, and starts them with the same data at the same addresses. Returns when
-        the API server is ready."""
+        the API server is ready. Calls `meanwhile` with etcd's directory while nothing runs."""
         self._stop()
+        meanwhile(self._workdir / "etcd")
         self._start()
 
     def restart_api_server(self, meanwhile: Callable[[], None]) -> None:

@@ -32,3 +32,40 @@
 {{- end }}
 {{- toJson $found }}
 {{- end }}
+
+{{- /* The annotations with which Helm, Argo CD and Flux do not delete an object. */}}
+{{- define "lvmd.keep" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+kustomize.toolkit.fluxcd.io/prune: disabled
+{{- end }}
+
+{{- /* The command that transfers the objects that an earlier release of lvmd has left to this one,
+       or nothing. An object that kubectl has applied since is updated that way. */}}
+{{- define "lvmd.transferCommand" }}
+{{- $crd := list "apiextensions.k8s.io/v1" "CustomResourceDefinition" }}
+{{- $objects := list (append $crd "logicalvolumes.topolvm.io")
+      (append $crd "logicalvolumes.topolvm.cybozu.com") }}
+{{- if .Values.snapshots.online }}
+{{- $objects = concat $objects (list (append $crd "snapshotbackupstorages.topolvm.io")
+      (list "v1" "Namespace" "lvmd-snapshots")) }}
+{{- end }}
+{{- range list "ValidatingAdmissionPolicy" "ValidatingAdmissionPolicyBinding" }}
+{{- $objects = append $objects (list "admissionregistration.k8s.io/v1" . "lvmd-deletion") }}
+{{- end }}
+{{- $names := list }}
+{{- range $objects }}
+{{- $found := lookup (first .) (index . 1) "" (last .) }}
+{{- $annotations := dig "metadata" "annotations" dict $found }}
+{{- if and (not (include "lvmd.manages" (prepend . $)))
+      (eq (dig "metadata" "labels" "app.kubernetes.io/part-of" "" $found) "lvmd")
+      (hasKey $annotations "meta.helm.sh/release-name")
+      (not (hasKey $annotations "kubectl.kubernetes.io/last-applied-configuration")) }}
+{{- $names = append $names (printf "%s/%s" (lower (index . 1)) (last .)) }}
+{{- end }}
+{{- end }}
+{{- if $names }}
+{{- print "kubectl annotate --overwrite " (join " " $names) " meta.helm.sh/release-name="
+      .Release.Name " meta.helm.sh/release-namespace=" .Release.Namespace }}
+{{- end }}
+{{- end }}

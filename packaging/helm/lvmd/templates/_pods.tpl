@@ -6,6 +6,9 @@
 {{- define "lvmd.image" }}
 {{- $root := first . }}
 {{- $tag := $root.Values.image.tag | default $root.Chart.AppVersion }}
+{{- if eq (last .) "csi-controller" }}
+{{- $tag = $root.Values.image.controllerTag | default (splitList "@" $tag | first) }}
+{{- end }}
 {{- printf "%s/%s:%s" (trimSuffix "/" $root.Values.image.registry) (last .) $tag }}
 {{- end }}
 
@@ -15,6 +18,14 @@
 {{- range $key, $value := last . }}
 {{- if $value }}{{ dict $key $value | toYaml | nindent $indent }}{{ end }}
 {{- end }}
+{{- end }}
+
+{{- /* The labels and annotations of a class. Arguments: the class, the annotation of a default. */}}
+{{- define "lvmd.classMetadata" }}
+{{- $class := first . }}
+{{- $annotations := deepCopy ($class.annotations | default dict) }}
+{{- if $class.default }}{{ $_ := set $annotations (last .) "true" }}{{ end }}
+{{- include "lvmd.fields" (list 2 (dict "annotations" $annotations "labels" $class.labels)) }}
 {{- end }}
 
 {{- /* A sidecar's container. Arguments: the root, its key in `sidecars`. The anchors are those of

@@ -60,6 +60,10 @@
 {{- /* An upgrade deletes what only the previous revision has, unless the live object is marked.
        That would hit a CRD that somebody has replaced or taken over, and with it all volumes. */}}
 {{- if .Release.IsUpgrade }}
+{{- with include "lvmd.transferCommand" . }}
+{{- fail (print "The upgrade cannot update objects that belong to an earlier release of lvmd. "
+      "Transfer them first: " .) }}
+{{- end }}
 {{- range $definitions }}
 {{- if and (ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep")
       (or (not (include "lvmd.managesDefinition" (list $ .metadata.name)))

@@ -26,16 +26,14 @@ apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
   name: {{ toYaml $name }}
-  {{- if $class.default }}
-  annotations:
-    storageclass.kubernetes.io/is-default-class: "true"
-  {{- end }}
+  {{- include "lvmd.classMetadata" (list $class "storageclass.kubernetes.io/is-default-class") }}
 provisioner: {{ $.Values.driverName }}
 volumeBindingMode: {{ $class.volumeBindingMode | default "WaitForFirstConsumer" }}
-allowVolumeExpansion: true
+allowVolumeExpansion: {{ dig "allowVolumeExpansion" true $class }}
 reclaimPolicy: {{ $class.reclaimPolicy | default "Delete" }}
 {{- include "lvmd.fields" (list 0
-      (dict "mountOptions" $class.mountOptions "parameters" $parameters)) }}
+      (dict "mountOptions" $class.mountOptions "parameters" $parameters
+        "allowedTopologies" $class.allowedTopologies)) }}
 {{- end }}
 {{- end }}
 {{- end }}

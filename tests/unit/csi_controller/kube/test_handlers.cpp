@@ -52,20 +52,26 @@ TEST_CASE("a Node counts while it has the driver's label, with its capacity [C-K
   CHECK(handler.path() == "/api/v1/nodes");
   CHECK(handler.wants_only_metadata());
   handler.begin_list();
-  REQUIRE(handler.add_listed(node("worker-1", "n1", "10")));
-  REQUIRE(handler.add_listed(node("worker-2", "", "20")));
+  REQUIRE(handler.add_listed(node("n1", "n1", "10")));
+  REQUIRE(handler.add_listed(node("n2", "", "20")));
   CHECK(nodes.size() == 0);
   handler.end_list();
   REQUIRE(nodes.size() == 1);
   const StorageNode expected{.name = "n1", .capacities = {{"00default", 5}, {"ssd", 10}}};
   CHECK(nodes.find("n1").value() == expected);
-  REQUIRE(handler.put(node("worker-2", "n2", "20")));
+  REQUIRE(handler.put(node("n2", "n2", "20")));
   CHECK(nodes.size() == 2);
-  REQUIRE(handler.put(node("worker-1", "n1", "not a number")));
+  REQUIRE(handler.put(node("renamed", "n2", "20")));
+  CHECK(free_capacity("n2", nodes, "ssd").total == 0);
+  CHECK(nodes.why_unserved("n2").empty());
+  REQUIRE(handler.put(node("renamed", "gone", "20")));
+  CHECK(nodes.why_unserved("gone").contains("Node renamed"));
+  REQUIRE(handler.erase(node("renamed", "gone", "20")));
+  REQUIRE(handler.put(node("n1", "n1", "not a number")));
   CHECK_FALSE(capacity_of(nodes.find("n1").value(), "ssd"));
-  REQUIRE(handler.put(node("worker-1", "", "10")));
+  REQUIRE(handler.put(node("n1", "", "10")));
   CHECK(nodes.size() == 1);
-  REQUIRE(handler.erase(node("worker-2", "n2", "20")));
+  REQUIRE(handler.erase(node("n2", "n2", "20")));
   CHECK(nodes.size() == 0);
 }
 
@@ -73,7 +79,7 @@ TEST_CASE("the capacity of an older driver has its own annotations [C-OBJ-1, C-K
           "[csi][kube]") {
   NodeCache nodes;
   NodesHandler handler{{.name = "topolvm.cybozu.com"}, nodes};
-  json object = node("worker-1", "", "10");
+  json object = node("n1", "", "10");
   object["metadata"]["labels"]["topology.topolvm.cybozu.com/node"] = "n1";
   REQUIRE(handler.put(object));
   REQUIRE(nodes.size() == 1);

@@ -25,7 +25,7 @@ class FakeObjects final : public ObjectStore {
   // Creates, grows and removes every volume at once.
   static bool obey(api::LogicalVolume& object) {
     if (object.removal_wanted) return false;
-    object.status.volume_id = object.uid;
+    object.status.volume_id = object.volume_id();
     object.status.current_size = api::parse_quantity(object.spec.size).value_or(api::Quantity{});
     return true;
   }
@@ -100,6 +100,15 @@ class FakeObjects final : public ObjectStore {
     return found->second;
   }
 
+  Result<std::optional<PersistentVolumeSpec>> find_persistent_volume(
+      const std::string& handle) override {
+    const std::lock_guard lock{mutex_};
+    if (auto failed = begin("list_volumes", "")) return std::unexpected(*failed);
+    for (const auto& [name, volume] : persistent_volumes)
+      if (volume.handle == handle) return volume;
+    return std::nullopt;
+  }
+
   Result<bool> has_selected_node(const std::string& claim) override {
     const std::lock_guard lock{mutex_};
     if (auto failed = begin("read_claim", claim)) return std::unexpected(*failed);
@@ -122,6 +131,7 @@ class FakeObjects final : public ObjectStore {
     object.spec = wanted.spec;
     object.annotations = wanted.annotations;
     object.uid = fmt::format("uid-{}", ++uids_);
+    object.imported_id = wanted.imported_id;
     object.generation = 1;
     object.creation_timestamp = "2026-01-31T12:00:00Z";
     if (reconciler) object.finalizers = {"topolvm.io/logicalvolume"};
@@ -178,13 +188,14 @@ class FakeObjects final : public ObjectStore {
     return {};
   }
 
-  Status abandon(const api::LogicalVolume& object) override {
+  Result<api::LogicalVolume> set_metadata(const api::LogicalVolume& object,
+                                          const MetadataChange& change) override {
     const std::lock_guard lock{mutex_};
-    if (auto failed = begin("abandon", object.key.name)) return std::unexpected(*failed);
+    if (auto failed = begin("set_metadata", object.key.name)) return std::unexpected(*failed);
     ASSIGN_OR_RETURN(auto current, expect(object, DeleteMode::kIfUnchanged));
-    current.annotations[std::string{api::kAbandonAnnotation}] = "true";
-    keep(current);
-    return {};
+    for (const auto& [key, value] : change.labels) current.labels[key] = value;
+    for (const auto& [key, value] : change.annotations) current.annotations[key] = value;
+    return keep(current);
   }
 
   Status delete_claim(const ClaimReference& claim, DryRun dry_run) override {

@@ -138,6 +138,7 @@ TEST_CASE("growth without space is an error, and a repeated call tries again [C-
   store.add(sample_volume());
   int attempts = 0;
   store.reconciler = [&](LogicalVolume& object) {
+    if (object.spec.size == "1Gi") return true;
     object.status.code = static_cast<std::uint32_t>(Code::kResourceExhausted);
     object.status.message = fmt::format("no space, attempt {}", ++attempts);
     object.status.observed_generation = object.generation;
@@ -145,6 +146,7 @@ TEST_CASE("growth without space is an error, and a repeated call tries again [C-
   };
   const auto first = expand_volume(store, *store.find("pvc-1"), Quantity{2 * kGi}, long_limit());
   CHECK(code_of(first) == "OUT_OF_RANGE");
+  CHECK(store.find("pvc-1")->spec.size == "1Gi");
   const auto time_of_request = [&store] {
     return store.find("pvc-1")->annotations.at("topolvm.io/resize-requested-at");
   };

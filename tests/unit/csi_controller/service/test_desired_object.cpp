@@ -49,7 +49,7 @@ TEST_CASE("the object of a new volume has node, size and classes of the request 
                                   .size = "2Gi",
                                   .device_class = "ssd",
                                   .lvcreate_option_class = "fast"});
-  CHECK(object.annotations.empty());
+  CHECK(object.annotations == api::StringMap{{"lvmd.io/protected", "true"}});
 }
 
 TEST_CASE("a clone is a writable snapshot of its source, in the class of the source [C-OBJ-5]",
@@ -102,7 +102,8 @@ TEST_CASE(
                                   .device_class = "ssd",
                                   .source = "pvc-1",
                                   .access_type = "ro"});
-  CHECK(object.annotations == api::StringMap{{"lvmd.io/source-volume", "uid-of-pvc-1"}});
+  CHECK(object.annotations ==
+        api::StringMap{{"lvmd.io/protected", "true"}, {"lvmd.io/source-volume", "uid-of-pvc-1"}});
   request.is_online = true;
   CHECK(desired_snapshot(request).annotations.at("lvmd.io/snapshot-mode") == "online");
 }

@@ -120,10 +120,10 @@ TEST_CASE("a claim is deleted after its volume is abandoned [C-NODE-3]", "[csi][
   CHECK(cluster.at(0).empty());
   cluster.store.failures.insert({"dry_run", make_error(Code::kPermissionDenied, "forbidden")});
   CHECK(cluster.at(60) == Requests{"node_exists lost", "read a", "read_volume a", "dry_run of-a"});
-  cluster.store.failures.insert({"abandon", make_error(Code::kUnavailable, "no answer")});
-  CHECK(cluster.at(60).back() == "abandon a");
+  cluster.store.failures.insert({"set_metadata", make_error(Code::kUnavailable, "no answer")});
+  CHECK(cluster.at(60).back() == "set_metadata a");
   CHECK(cluster.at(61) == Requests{"node_exists lost", "read a", "read_volume a", "dry_run of-a",
-                                   "abandon a", "delete_claim of-a"});
+                                   "set_metadata a", "delete_claim of-a"});
   CHECK(api::is_abandoned(*cluster.store.find("a")));
   CHECK(cluster.at(62).empty());
 }

@@ -37,7 +37,8 @@ ListedVolume volume(const std::string& name) {
 }
 
 VolumeReference claim(const std::string& uid, const std::string& device_class = "ssd") {
-  return {.key = {.name = "data"}, .uid = uid, .device_class = device_class, .has_volume = true};
+  return {
+      .key = {.name = "data"}, .volume_id = uid, .device_class = device_class, .has_volume = true};
 }
 
 }  // namespace
@@ -258,7 +259,7 @@ TEST_CASE("every record claims its volume, an unusable one hides others [R-LEDG-
   REQUIRE(world.store().volume_references()->size() == 1);
   CHECK(world.store().volume_references()->front() ==
         VolumeReference{
-            .key = {.name = "data"}, .uid = uid, .device_class = "ssd", .has_volume = true});
+            .key = {.name = "data"}, .volume_id = uid, .device_class = "ssd", .has_volume = true});
   world.write("data.yaml", "not: [a manifest");
   world.poll();
   CHECK(world.store().volume_references()->size() == 1);
@@ -279,7 +280,7 @@ TEST_CASE("every object of the node claims its volume [R-LEDG-3]", "[reconciler]
   cache.put(object);
   REQUIRE(cache.volume_references().size() == 1);
   CHECK(cache.volume_references().front() ==
-        VolumeReference{.key = object.key, .uid = kUid, .vg_name = "vg0"});
+        VolumeReference{.key = object.key, .volume_id = kUid, .vg_name = "vg0"});
   object.status.volume_id = kUid;
   cache.put(object);
   CHECK(cache.volume_references().front().has_volume);

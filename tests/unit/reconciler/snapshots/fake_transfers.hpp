@@ -59,8 +59,8 @@ class FakeTransfers : public client::TransferService {
     if (begins) transfer = {.phase = TransferPhase::kRunning, .step = "mounting"};
     return transfer;
   }
-  Result<Transfer> check(const std::string& id,
-                         const client::RepositoryAccess& repository) override {
+  Result<Transfer> check(const std::string& id, const client::RepositoryAccess& repository,
+                         const std::string& /*backup_id*/) override {
     calls.push_back("check " + id + " at " + repository.location);
     used = repository;
     if (checks.empty()) return fail(Code::kUnavailable, "no more answers");

@@ -100,7 +100,7 @@ inline Source snapshot_source(std::optional<SnapshotStatus> snapshot) {
           .node_name = "n1",
           .volume_id = "uid-s",
           .size = kWanted,
-          .uid = "uid-s",
+          .backup_id = "uid-s",
           .spec_name = "snapshot-1",
           .is_snapshot = true,
           .snapshot = std::move(snapshot)};
@@ -111,7 +111,7 @@ inline Source origin_source() {
           .node_name = "n1",
           .volume_id = "uid-o",
           .size = kWanted,
-          .uid = "uid-o",
+          .backup_id = "uid-o",
           .spec_name = "pvc-1"};
 }
 

@@ -122,7 +122,7 @@ TEST_CASE(
     CHECK(snapshot_in(clone, observed).phase == SnapshotPhase::kPending);
   }
   SECTION("another object of the source's name is not what was decided for") {
-    observed.volume.source->uid = "uid-x";
+    observed.volume.source->backup_id = "uid-x";
     CHECK(step_of<UnmetPrecondition>(plan(clone, observed)).error.reason == "SOURCE_REPLACED");
   }
   SECTION("smaller than the source") {

@@ -19,8 +19,10 @@ spec:
       labels:
         app.kubernetes.io/name: csi-controller
         app.kubernetes.io/part-of: lvmd
+        {{- with .Values.controller.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         kubectl.kubernetes.io/default-container: csi-controller
+        {{- with .Values.controller.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- if not (.Capabilities.APIVersions.Has "snapshot.storage.k8s.io/v1/VolumeSnapshotClass") }}
         # csi-provisioner looks for the snapshot API only when it starts. The first upgrade that
         # finds the API removes this annotation, and so replaces the pods.

@@ -22,6 +22,10 @@ rules:
   - apiGroups: [{{ .Values.driverName }}]
     resources: [logicalvolumes]
     verbs: [get, list, watch, create, patch, delete]
+  # The claim of each volume, which the node keeps for a recovery of the cluster.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get, list, watch]
   # The free capacity of the nodes, and whether a node is deleted.
   - apiGroups: [""]
     resources: [nodes]

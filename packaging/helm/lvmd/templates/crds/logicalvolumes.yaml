@@ -15,7 +15,7 @@ metadata:
   labels:
     app.kubernetes.io/part-of: lvmd
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "lvmd.keep" $ | nindent 4 }}
 spec:
   group: {{ $group }}
   scope: Cluster
@@ -165,7 +165,7 @@ spec:
                 name:
                   description: >-
                     The name of the persistent volume or snapshot that uses the volume. It is not
-                    the name of the LVM volume, which is the UID of this object.
+                    the name of the LVM volume, which is status.volumeID.
                   type: string
                 nodeName:
                   description: >-
@@ -372,7 +372,7 @@ spec:
                       description: The snapshot in the repository.
                       type: string
                     backupID:
-                      description: The UID of the object that requested the backup.
+                      description: The volume ID of the object that requested the backup.
                       type: string
                     version:
                       description: The storage format.

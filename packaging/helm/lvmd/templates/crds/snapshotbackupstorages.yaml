@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/part-of: lvmd
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "lvmd.keep" $ | nindent 4 }}
 spec:
   group: topolvm.io
   scope: Namespaced

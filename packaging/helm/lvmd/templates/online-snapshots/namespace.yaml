@@ -8,5 +8,5 @@ metadata:
   labels:
     app.kubernetes.io/part-of: lvmd
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "lvmd.keep" $ | nindent 4 }}
 {{- end }}

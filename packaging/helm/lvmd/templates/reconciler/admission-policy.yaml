@@ -1,6 +1,6 @@
 # Restricts the permissions of rbac.yaml to one node. A reconciler can only write LogicalVolumes of
 # the node to which its token is bound: its own finalizer, label and annotations, and the status,
-# with the object's UID as the handle. It can also write the annotations capacity.topolvm.io/* and
+# with the volume ID as the handle. It can also write the annotations capacity.topolvm.io/* and
 # capacity.topolvm.cybozu.com/* of this Node. So a compromised reconciler cannot change the volumes
 # of other nodes. The size of all that it writes is limited, because csi-controller and the other
 # nodes read these objects into their memory.
@@ -72,6 +72,11 @@ spec:
       expression: "variables.isUpdate && has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
     - name: newLabels
       expression: "variables.isUpdate && has(object.metadata.labels) ? object.metadata.labels : {}"
+    # Only whoever creates an object can choose its volume.
+    - name: volumeID
+      expression: >-
+        variables.oldLabels[?'lvmd.io/volume-id'].orValue(
+        variables.oldHandle != '' ? variables.oldHandle : oldObject.metadata.uid)
     - name: oldFinalizers
       expression: "variables.isUpdate && has(oldObject.metadata.finalizers) ? oldObject.metadata.finalizers : []"
     - name: newFinalizers
@@ -143,19 +148,20 @@ spec:
     # The handle selects the volume that csi-controller clones, expands and deletes.
     - expression: >-
         !variables.isVolumeUpdate || variables.newHandle == variables.oldHandle
-        || (variables.oldHandle == '' && variables.newHandle == oldObject.metadata.uid)
+        || (variables.oldHandle == '' && variables.newHandle == variables.volumeID)
       reason: Forbidden
       message: >-
-        lvmd-reconciler may set status.volumeID only to the object's UID, and may neither change nor
-        clear it
+        lvmd-reconciler may set status.volumeID only to the object's UID, or to its label
+        lvmd.io/volume-id if it has one, and may neither change nor clear it
     # csi-controller reads annotations, and the garbage collector acts on owners and finalizers.
     - expression: >-
         !variables.isVolumeUpdate
         || (variables.newAnnotations.all(key, key == 'lvmd.io/device-class'
-        || key == 'lvmd.io/restore-from' || (key in variables.oldAnnotations
+        || key in ['lvmd.io/restore-from', 'lvmd.io/backup'] || (key in variables.oldAnnotations
         && variables.oldAnnotations[key] == variables.newAnnotations[key]))
         && variables.oldAnnotations.all(key, key in variables.newAnnotations)
         && variables.newLabels.all(key, key == 'app.kubernetes.io/created-by'
+        || (key == 'lvmd.io/volume-id' && variables.newLabels[key] == variables.volumeID)
         || (key in variables.oldLabels && variables.oldLabels[key] == variables.newLabels[key]))
         && variables.oldLabels.all(key, key in variables.newLabels)
         && variables.newFinalizers.filter(key, key != variables.ownFinalizer)
@@ -169,7 +175,8 @@ spec:
       reason: Forbidden
       message: >-
         lvmd-reconciler may change only its own finalizer, its label and the annotations
-        lvmd.io/device-class and lvmd.io/restore-from in the metadata of a LogicalVolume
+        lvmd.io/device-class, lvmd.io/restore-from and lvmd.io/backup in the metadata of a
+        LogicalVolume, and may set lvmd.io/volume-id only to the ID that the volume has
     - expression: "!variables.isNode || !variables.isUpdate || oldObject.metadata.name == variables.node"
       reason: Forbidden
       messageExpression: >-
@@ -222,13 +229,14 @@ spec:
     - expression: >-
         variables.newAnnotations.all(key,
         variables.newAnnotations[?key] == variables.oldAnnotations[?key]
-        || size(bytes(variables.newAnnotations[key])) <= (variables.isNode ? 20 : 256))
+        || size(bytes(variables.newAnnotations[key]))
+        <= (variables.isNode ? 20 : key == 'lvmd.io/backup' ? 1024 : 256))
         && (!variables.isNode || size(variables.newAnnotations) <= size(variables.oldAnnotations)
         || size(variables.newAnnotations) - size(variables.newOthers) <= 512)
       reason: Forbidden
       message: >-
-        metadata.annotations is too large: lvmd-reconciler may write 512 capacities of 20 bytes, and
-        256 bytes into any other annotation
+        metadata.annotations is too large: lvmd-reconciler may write 512 capacities of 20 bytes,
+        1024 bytes into lvmd.io/backup, and 256 bytes into any other annotation
     # A client can write managedFields directly, and add entries by server-side apply.
     - expression: >-
         !variables.isUpdate || (variables.managed[1].large <= variables.managed[0].large

@@ -23,6 +23,8 @@ spec:
       labels:
         app.kubernetes.io/name: lvmd-reconciler
         app.kubernetes.io/part-of: lvmd
+        {{- with .Values.reconciler.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- include "lvmd.fields" (list 6 (dict "annotations" .Values.reconciler.podAnnotations)) }}
     spec:
       serviceAccountName: lvmd-reconciler
       automountServiceAccountToken: true

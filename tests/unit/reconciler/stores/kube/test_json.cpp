@@ -26,7 +26,8 @@ json full_object() {
     "metadata": {"name": "pvc-1", "uid": "uid-1", "resourceVersion": "42", "generation": 3,
                  "creationTimestamp": "2026-01-31T12:00:00Z",
                  "finalizers": ["other/one", "topolvm.io/logicalvolume"],
-                 "labels": {"app.kubernetes.io/created-by": "topolvm-controller", "a": "b"},
+                 "labels": {"app.kubernetes.io/created-by": "topolvm-controller", "a": "b",
+                            "lvmd.io/volume-id": "uid-1"},
                  "annotations": {"topolvm.io/resize-requested-at": "now"}},
     "spec": {"name": "pvc-1", "nodeName": "n1", "size": "1Gi", "deviceClass": "ssd",
              "lvcreateOptionClass": "fast", "source": "origin", "accessType": "ro"},
@@ -130,7 +131,8 @@ TEST_CASE("adding the finalizer keeps those of others and checks the version [R-
   const json patch = json::parse(finalizer_patch(volume));
   CHECK(patch == json::parse(R"({"metadata": {"resourceVersion": "42",
     "finalizers": ["other/one", "topolvm.io/logicalvolume"],
-    "labels": {"app.kubernetes.io/created-by": "topolvm-controller"}}})"));
+    "labels": {"app.kubernetes.io/created-by": "topolvm-controller",
+               "lvmd.io/volume-id": "uid-1"}}})"));
   volume.finalizers = {"topolvm.io/logicalvolume"};
   CHECK(json::parse(finalizer_patch(volume))["metadata"]["finalizers"].size() == 1);
 }

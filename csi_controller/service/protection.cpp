@@ -1,0 +1,199 @@
+#include "csi_controller/service/protection.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "csi_controller/service/changes.hpp"
+#include "lib/api/backoff.hpp"
+#include "lib/api/names.hpp"
+#include "lib/base/features.hpp"
+#include "lib/base/log.hpp"
+
+namespace lvmd::controller {
+namespace {
+
+constexpr std::chrono::seconds kProtectionInterval{2};
+// A restore can create the content long after the object.
+constexpr api::BackoffPolicy kProtectionBackoff{.first = kProtectionInterval,
+                                                .longest = std::chrono::minutes{5}};
+constexpr unsigned kProtectionAttempts = 10;
+
+std::string claim_of(const PersistentVolumeSpec& volume) {
+  if (volume.claim.name.empty()) return {};
+  return fmt::format("{}/{}", volume.claim.namespace_name, volume.claim.name);
+}
+
+// Returns the annotations that the object lacks.
+api::StringMap missing_annotations(const api::LogicalVolume& object,
+                                   const PersistentVolumeSpec& volume) {
+  api::StringMap wanted;
+  if (!object.annotations.contains(api::kProtectedAnnotation))
+    wanted[api::kProtectedAnnotation] = "true";
+  // The claim may be bound again through a second PersistentVolume.
+  const std::string recorded =
+      api::parse_persistent_volume_record(annotation_of(object, api::kPersistentVolumeAnnotation))
+          .name;
+  if (!volume.record.released.empty() && !recorded.empty() && recorded != volume.record.name)
+    return wanted;
+  wanted[api::kPersistentVolumeAnnotation] = to_string(volume.record);
+  wanted[std::string{api::kClaimAnnotation}] = claim_of(volume);
+  // lvmd never mounts what a pod has used as a raw block device.
+  if (!volume.record.content.empty() &&
+      annotation_of(object, api::kContentAnnotation) != api::kBlockContent)
+    wanted[api::kContentAnnotation] = volume.record.content;
+  std::erase_if(wanted,
+                [&](const auto& one) { return annotation_of(object, one.first) == one.second; });
+  return wanted;
+}
+
+Status record_once(ObjectStore& store, const PersistentVolumeSpec& reported) {
+  ASSIGN_OR_RETURN(const auto object, find_volume(store, reported.handle));
+  if (missing_annotations(object, reported).empty()) return {};
+  // The other replica may have recorded a newer state than the watch has reported here.
+  ASSIGN_OR_RETURN(const auto volume, store.read_persistent_volume(reported.record.name));
+  const api::StringMap missing = missing_annotations(object, volume);
+  if (volume.handle != reported.handle || missing.empty()) return {};
+  RETURN_IF_ERROR(store.set_metadata(object, {.annotations = missing}));
+  return {};
+}
+
+bool is_recorded(const ObjectSummary& object, const PersistentVolumeSpec& volume) {
+  return object.has_protection_annotation &&
+         object.record_hash == hash_record(claim_of(volume), to_string(volume.record));
+}
+
+void log_protection_error(const std::string& name, const Status& done) {
+  if (done) return;
+  if (const Code code = done.error().code;
+      code != Code::kAborted && code != Code::kNotFound && code != Code::kCancelled)
+    log::warning(fmt::format("cannot protect {}: {}", name, describe(done.error())));
+}
+
+}  // namespace
+
+Result<api::LogicalVolume> import_persistent_volume(ObjectStore& store,
+                                                    const PersistentVolumeSpec& volume) {
+  const std::string& name = volume.record.name;
+  if (volume.node.empty())
+    return fail(Code::kFailedPrecondition,
+                "PersistentVolume {} has no LogicalVolume, and its nodeAffinity does not name one "
+                "node: create the object with `lvmctl export --objects-only {}`",
+                name, volume.handle);
+  // The capacity of a handwritten PersistentVolume must not expand the LV.
+  NewObject wanted{.key = {.name = name},
+                   .spec = {.name = name, .node_name = volume.node, .size = "1Mi"},
+                   .annotations = missing_annotations({}, volume),
+                   .imported_id = volume.handle};
+  if (!volume.record.secret.empty()) wanted.spec.encryption = feature::kLuks2;
+  auto created = store.create(wanted);
+  if (created || created.error().code != Code::kAlreadyExists) return created;
+  ASSIGN_OR_RETURN(auto existing, store.read(name));
+  if (existing.volume_id() == volume.handle) return existing;
+  if (existing.lacks_volume_id)
+    return store.set_metadata(existing, {.labels = {{api::kVolumeIdLabel, volume.handle}}});
+  return fail(Code::kFailedPrecondition,
+              "PersistentVolume {0} has the handle {1}, but LogicalVolume {0} has the volume {2}: "
+              "set {3}=true on that object, and delete it",
+              name, volume.handle, existing.volume_id(), api::kAbandonAnnotation);
+}
+
+void Protector::Attempts::back_off(Time now) {
+  next = now + api::retry_after(++count, api::random_jitter(), kProtectionBackoff);
+}
+
+void Protector::observe(const PersistentVolumeSpec& volume) {
+  // csi-provisioner is about to delete such a volume.
+  const bool is_obsolete = !volume.record.released.empty() && !volume.claim.uid.empty() &&
+                           volume.reclaim_policy == "Delete";
+  if (volume.handle.empty() || is_obsolete) return;
+  const auto holders = store_.cache().with_handle(volume.handle);
+  if (!holders.empty() && (is_recorded(holders.front(), volume) || record_once(store_, volume)))
+    return;
+  const std::lock_guard lock{pending_mutex_};
+  pending_[volume.record.name] = {.handle = volume.handle};
+}
+
+void Protector::forget(const std::string& name) {
+  const std::lock_guard lock{pending_mutex_};
+  pending_.erase(name);
+}
+
+void Protector::retry_volumes(Time now) {
+  std::map<std::string, PendingVolume> due;
+  {
+    const std::lock_guard lock{pending_mutex_};
+    for (const auto& [name, volume] : pending_)
+      if (volume.attempts.next <= now &&
+          (!store_.cache().with_handle(volume.handle).empty() ||
+           store_.cache().get(name).value_or(ObjectSummary{}).lacks_volume_id))
+        due.emplace(name, volume);
+  }
+  for (auto& [name, volume] : due) {
+    forget(name);
+    const Status done = retry_volume(name);
+    if (done || done.error().code == Code::kNotFound) continue;
+    log_protection_error(name, done);
+    volume.attempts.back_off(now);
+    const std::lock_guard lock{pending_mutex_};
+    pending_.emplace(name, volume);
+  }
+}
+
+Status Protector::retry_volume(const std::string& name) {
+  ASSIGN_OR_RETURN(const auto volume, store_.read_persistent_volume(name));
+  return store_.cache().with_handle(volume.handle).empty() ? protect(name)
+                                                           : record_once(store_, volume);
+}
+
+void Protector::run(const std::stop_token& stop) {
+  while (!stop.stop_requested()) {
+    run_once(std::chrono::steady_clock::now());
+    api::pause(stop, kProtectionInterval);
+  }
+}
+
+void Protector::run_once(Time now) {
+  if (!store_.is_ready()) return;
+  retry_volumes(now);
+  std::map<std::string, Attempts> earlier = std::exchange(attempts_, {});
+  std::vector<ObjectSummary> due;
+  store_.cache().for_each([&](const ObjectSummary& object) {
+    const bool is_candidate = !object.has_protection_annotation && object.is_created &&
+                              (object.snapshot || object.is_imported);
+    if (!is_candidate && !object.lacks_volume_id) return;
+    const Attempts& attempts = attempts_[object.uid] = earlier[object.uid];
+    if (attempts.next <= now) due.push_back(object);
+  });
+  for (const ObjectSummary& object : due) {
+    const Status done = protect(object.name);
+    if (!done && done.error().code == Code::kCancelled) return;
+    log_protection_error(object.name, done);
+    // The object of a person stays unprotected, and an idle driver sends no requests.
+    Attempts& attempts = attempts_[object.uid];
+    attempts.back_off(now);
+    const bool awaits_content = object.snapshot && (object.is_imported || object.lacks_volume_id) &&
+                                attempts.count < kProtectionAttempts;
+    if (done && !awaits_content) attempts.next = Time::max();
+  }
+}
+
+Status Protector::protect(const std::string& name) {
+  ASSIGN_OR_RETURN(const auto object, store_.read(name));
+  ASSIGN_OR_RETURN(const auto handle, store_.recorded_handle(object));
+  if (object.lacks_volume_id ? !api::is_label_value(handle) : handle != object.volume_id())
+    return {};
+  MetadataChange change;
+  if (object.lacks_volume_id) change.labels[api::kVolumeIdLabel] = handle;
+  if (!is_snapshot(object)) {
+    ASSIGN_OR_RETURN(const auto volume, store_.read_persistent_volume(object.spec.name));
+    change.annotations = missing_annotations(object, volume);
+  } else if (!object.annotations.contains(api::kProtectedAnnotation)) {
+    change.annotations[api::kProtectedAnnotation] = "true";
+  }
+  RETURN_IF_ERROR(store_.set_metadata(object, change));
+  return {};
+}
+
+}  // namespace lvmd::controller

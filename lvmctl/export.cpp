@@ -1,0 +1,356 @@
+// `lvmctl export` and `lvmctl backup export` print the Kubernetes objects for existing data.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+#include <ranges>
+#include <set>
+
+#include "lib/api/inventory.hpp"
+#include "lib/api/names.hpp"
+#include "lib/api/persistent_volume_record.hpp"
+#include "lib/base/features.hpp"
+#include "lib/base/this_process.hpp"
+#include "lvmctl/host.hpp"
+#include "lvmctl/repository.hpp"
+#include "lvmctl/terminal.hpp"
+#include "lvmctl/volumes.hpp"
+
+namespace lvmd::ctl {
+namespace {
+
+// An imported snapshot does not need the object of its source.
+constexpr const char* kUnknownSource = "unknown-source";
+
+// The driver and the node that the objects name.
+Result<HostConfig::Csi> export_target(const Options& options) {
+  ASSIGN_OR_RETURN(const auto config, read_config(options.config_path));
+  HostConfig::Csi csi = config && config->csi ? *config->csi : HostConfig::Csi{};
+  if (!options.exports.node.empty()) csi.node_name = options.exports.node;
+  if (csi.node_name.empty())
+    for (const char c : host_name()) csi.node_name += static_cast<char>(std::tolower(c));
+  if (!is_object_name(csi.node_name))
+    return fail(Code::kInvalidArgument,
+                "\"{}\" is not the name of a Node: pass --node with one from `kubectl get nodes`",
+                csi.node_name);
+  for (const auto& [option, value] :
+       {std::pair{"--claim", options.exports.claim}, {"--secret", options.exports.secret}})
+    if (!value.empty() && !is_claim(value))
+      return fail(Code::kInvalidArgument, "{} \"{}\" is not NAMESPACE/NAME", option, value);
+  return csi;
+}
+
+Json namespaced(const std::string& text) {
+  const std::size_t slash = text.find('/');
+  return {{"namespace", text.substr(0, slash)}, {"name", text.substr(slash + 1)}};
+}
+
+Json items_of(std::string_view list) {
+  Json items = Json::array();
+  for (const auto item : std::views::split(list, ','))
+    items.push_back(std::string{item.begin(), item.end()});
+  return items;
+}
+
+void set_unless_empty(Json& object, std::string_view key, std::string_view value) {
+  if (!value.empty()) object[std::string{key}] = value;
+}
+
+std::string quantity_of(std::uint64_t bytes) {
+  return format_quantity(Quantity{static_cast<std::int64_t>(bytes)});
+}
+
+const char* volume_mode(std::string_view content) {
+  return content == kBlockContent ? "Block" : "Filesystem";
+}
+
+Json manifest(const std::string& version, std::string_view kind, Json metadata, Json spec) {
+  return {{"apiVersion", version},
+          {"kind", kind},
+          {"metadata", std::move(metadata)},
+          {"spec", std::move(spec)}};
+}
+
+// An LV or a backup, and what is known about its use.
+struct Exported {
+  v1::VolumeStatus status;
+  // Its name is also that of the LogicalVolume.
+  PersistentVolumeRecord record;
+  // For a snapshot, the name of the source's object.
+  std::string source{};
+};
+
+Json object_manifest(const HostConfig::Csi& csi, const Exported& volume) {
+  const v1::VolumeStatus& status = volume.status;
+  const Group group = parse_group(csi.driver_name).value_or(Group::kTopolvm);
+  Json annotations{{kProtectedAnnotation, "true"}};
+  set_unless_empty(annotations, kContentAnnotation, volume.record.content);
+  Json spec{{"name", volume.record.name},
+            {"nodeName", csi.node_name},
+            {"size", quantity_of(status.size_bytes())}};
+  set_unless_empty(spec, "deviceClass", status.device_class());
+  if (status.encrypted()) spec["encryption"] = feature::kLuks2;
+  if (status.read_only()) {
+    spec["source"] = volume.source.empty() ? kUnknownSource : volume.source;
+    spec["accessType"] = "ro";
+    set_unless_empty(annotations, kSourceVolumeAnnotation, status.origin());
+  } else {
+    set_unless_empty(annotations, kClaimAnnotation, status.claim());
+    set_unless_empty(spec, "mkfsOptionClass", status.mkfs_option_class());
+    set_unless_empty(spec, "ioLimits", status.io_limits());
+  }
+  return manifest(fmt::format("{}/{}", to_string(group), api::kVersion), api::kKind,
+                  {{"name", volume.record.name},
+                   {"labels", {{kVolumeIdLabel, status.name()}}},
+                   {"annotations", std::move(annotations)},
+                   {"finalizers", Json::array({finalizer_of(group)})}},
+                  std::move(spec));
+}
+
+// The fields that must be equal in a PersistentVolume and its claim.
+Json binding_spec(const PersistentVolumeRecord& record) {
+  Json spec{{"storageClassName", record.storage_class},
+            {"accessModes", items_of(record.access_modes)},
+            {"volumeMode", volume_mode(record.content)}};
+  set_unless_empty(spec, "volumeAttributesClassName", record.attributes_class);
+  return spec;
+}
+
+Json persistent_volume_manifest(const HostConfig::Csi& csi, const Exported& volume) {
+  const PersistentVolumeRecord& record = volume.record;
+  Json spec = binding_spec(record);
+  spec["capacity"]["storage"] = quantity_of(volume.status.size_bytes());
+  spec["persistentVolumeReclaimPolicy"] = "Retain";
+  spec["claimRef"] = namespaced(volume.status.claim());
+  spec["csi"] = {{"driver", csi.driver_name}, {"volumeHandle", volume.status.name()}};
+  if (volume.status.encrypted()) spec["csi"]["nodeStageSecretRef"] = namespaced(record.secret);
+  if (record.content != kBlockContent) {
+    set_unless_empty(spec["csi"], "fsType", record.content);
+    if (!record.mount_options.empty()) spec["mountOptions"] = items_of(record.mount_options);
+  }
+  spec["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0] = {
+      {"key", fmt::format("topology.{}/node", csi.driver_name)},
+      {"operator", "In"},
+      {"values", Json::array({csi.node_name})}};
+  // csi-provisioner deletes only the volumes that have this annotation.
+  return manifest("v1", "PersistentVolume",
+                  {{"name", record.name},
+                   {"annotations", {{"pv.kubernetes.io/provisioned-by", csi.driver_name}}}},
+                  std::move(spec));
+}
+
+Json claim_manifest(const Exported& volume) {
+  Json spec = binding_spec(volume.record);
+  spec["volumeName"] = volume.record.name;
+  spec["resources"]["requests"]["storage"] = quantity_of(volume.status.size_bytes());
+  return manifest("v1", "PersistentVolumeClaim", namespaced(volume.status.claim()),
+                  std::move(spec));
+}
+
+// The options supply what the tags lack. Only --claim replaces a tag.
+Exported with_options(const v1::VolumeStatus& status, const ExportOptions& options) {
+  Exported volume{.status = status,
+                  .record = parse_persistent_volume_record(status.persistent_volume())};
+  PersistentVolumeRecord& record = volume.record;
+  if (!is_object_name(record.name)) {
+    record.name = status.read_only() ? "snapshot-" : "pvc-";
+    for (const char c : status.name())
+      record.name += std::isalnum(c) != 0 ? static_cast<char>(std::tolower(c)) : '-';
+  }
+  if (!status.fs_type().empty() && record.content != kBlockContent)
+    record.content = status.fs_type();
+  if (status.raw_block() || (record.content.empty() && options.volume_mode == "Block"))
+    record.content = kBlockContent;
+  if (record.access_modes.empty()) record.access_modes = "ReadWriteOnce";
+  if (record.storage_class.empty()) record.storage_class = options.storage_class;
+  if (record.secret.empty()) record.secret = options.secret;
+  if (record.mount_options.empty()) record.mount_options = options.mount_options;
+  if (!options.claim.empty()) {
+    volume.status.set_claim(options.claim);
+    record.released.clear();
+  }
+  return volume;
+}
+
+// Returns "" if an object can take over the volume.
+std::string object_problem(const v1::VolumeStatus& status) {
+  if (is_temporary(status)) return "it is a temporary snapshot of `lvmctl backup`";
+  if (!status.managed() ||
+      !(status.owner().empty() || status.owner().starts_with(kKubeOwnerPrefix)))
+    return "it belongs to the host or to a directory of manifests";
+  if (status.read_only() ? !is_uuid(status.name()) : !is_label_value(status.name()))
+    return "its name cannot be a volume ID: rename it to a UUID";
+  if (!status.restore().empty()) return "its restore is not complete: restore the backup again";
+  return {};
+}
+
+// Returns "" if the PersistentVolume is fully known. Without a claim, any namespace could bind it.
+std::string binding_problem(const Exported& volume, const ExportOptions& options) {
+  const bool is_recorded = !volume.status.persistent_volume().empty();
+  if (!is_claim(volume.status.claim())) return "its claim is unknown: export it alone with --claim";
+  if (!volume.record.released.empty())
+    return fmt::format("its claim {} was deleted: export it alone with --claim",
+                       volume.status.claim());
+  if (!is_recorded && volume.record.storage_class.empty())
+    return "its StorageClass is unknown: pass --storage-class";
+  if (!is_recorded && volume.record.content.empty() && options.volume_mode.empty())
+    return "its volume mode is unknown: pass --volume-mode";
+  if (volume.status.encrypted() && !is_claim(volume.record.secret))
+    return "the Secret with its passphrase is unknown: pass --secret";
+  return {};
+}
+
+// Returns "" unless one of the other volumes has the same claim.
+std::string duplicate_problem(const Exported& volume, const std::vector<Exported>& all) {
+  for (const Exported& other : all)
+    if (&other != &volume && other.record.released.empty() && !other.status.read_only() &&
+        other.status.claim() == volume.status.claim())
+      return fmt::format("volume {} also has the claim {}: export the right one by its name",
+                         other.status.name(), volume.status.claim());
+  return {};
+}
+
+Result<std::vector<Exported>> select_for_export(const v1::NodeStatus& node,
+                                                const ExportOptions& options) {
+  std::set<std::string> named;
+  for (const std::string& name : options.volumes) {
+    ASSIGN_OR_RETURN(const auto volume, find_volume(node, name, ""));
+    named.insert(volume.volume_group + "/" + volume.name());
+  }
+  std::vector<Exported> selected;
+  std::map<std::string, std::string> object_names;
+  for (const v1::VolumeGroupStatus& group : node.volume_groups())
+    for (const v1::VolumeStatus& status : group.volumes()) {
+      Exported volume = with_options(status, options);
+      object_names[status.name()] = volume.record.name;
+      // TopoLVM's volumes and abandoned ones have no owner.
+      const bool is_of_cluster = status.owner().starts_with(kKubeOwnerPrefix) ||
+                                 (status.owner().empty() && !is_temporary(status) &&
+                                  (is_uuid(status.name()) || !status.claim().empty()));
+      if (named.empty() ? is_of_cluster : named.contains(group.name() + "/" + status.name()))
+        selected.push_back(std::move(volume));
+    }
+  for (Exported& volume : selected) volume.source = object_names[volume.status.origin()];
+  return selected;
+}
+
+void print_manifests(const Options& options, Json items) {
+  print(serialize({{"apiVersion", "v1"}, {"kind", "List"}, {"items", std::move(items)}},
+                  options.format == Format::kJson ? Format::kJson : Format::kYaml));
+}
+
+// For example "data-20260131-120000-6f0c9f3e".
+std::string volume_snapshot_name(const std::string& claim, const v1::Backup& backup) {
+  constexpr std::size_t kMaxPrefix = 200;
+  std::string prefix = claim.substr(claim.find('/') + 1, kMaxPrefix);
+  if (prefix.ends_with('.')) prefix.pop_back();
+  std::string time = backup.time().substr(0, std::string_view{"2006-01-02T15:04:05"}.size());
+  std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
+  std::ranges::replace(time, 'T', '-');
+  return fmt::format("{}-{}-{}", prefix, time, backup.id().substr(0, backup.id().find('-')));
+}
+
+void add_backup_manifests(Json& items, const HostConfig::Csi& csi, const BackupReference& reference,
+                          const v1::Backup& backup, bool objects_only) {
+  v1::VolumeStatus status;
+  status.set_name(backup.id());
+  status.set_size_bytes(usable_bytes(backup));
+  status.set_encrypted(backup.encrypted());
+  status.set_fs_type(backup.fs_type());
+  status.set_raw_block(backup.block_volume());
+  status.set_read_only(true);
+  const Exported snapshot = with_options(status, {});
+  Json& annotations = items.emplace_back(object_manifest(csi, snapshot))["metadata"]["annotations"];
+  annotations[kSnapshotModeAnnotation] = kOnlineMode;
+  annotations[kBackupAnnotation] = to_string(reference);
+  if (objects_only) return;
+
+  const std::string version = "snapshot.storage.k8s.io/v1";
+  const std::string content = "snapcontent-" + backup.id();
+  Json name = namespaced(reference.claim);
+  name["name"] = volume_snapshot_name(reference.claim, backup);
+  Json spec{{"driver", csi.driver_name},
+            {"deletionPolicy", "Retain"},
+            {"source", {{"snapshotHandle", backup.id()}}},
+            {"volumeSnapshotRef", name}};
+  if (!snapshot.record.content.empty())
+    spec["sourceVolumeMode"] = volume_mode(snapshot.record.content);
+  items.push_back(manifest(version, "VolumeSnapshotContent", {{"name", content}}, std::move(spec)));
+  items.push_back(manifest(version, "VolumeSnapshot", std::move(name),
+                           {{"source", {{"volumeSnapshotContentName", content}}}}));
+}
+
+}  // namespace
+
+Status export_volumes(const Options& options) {
+  const ExportOptions& wanted = options.exports;
+  if (!wanted.claim.empty() && wanted.volumes.size() != 1)
+    return fail(Code::kInvalidArgument, "--claim needs exactly one VOLUME");
+  if (!wanted.storage_class.empty() && !is_object_name(wanted.storage_class))
+    return fail(Code::kInvalidArgument, "--storage-class \"{}\" is not a valid name",
+                wanted.storage_class);
+  ASSIGN_OR_RETURN(const auto csi, export_target(options));
+  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kRead));
+  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
+  ASSIGN_OR_RETURN(const auto volumes, select_for_export(node, wanted));
+
+  std::vector<std::string> omissions;
+  for (const v1::DeviceClassStatus& device_class : node.device_classes())
+    if (wanted.volumes.empty() && !device_class.problem().empty() &&
+        device_class.volume_count() == 0)
+      omissions.push_back(
+          fmt::format("device class {}: {}", device_class.name(), device_class.problem()));
+  Json items = Json::array();
+  for (const Exported& volume : volumes) {
+    const bool binds = !wanted.objects_only && !volume.status.read_only();
+    std::string problem = object_problem(volume.status);
+    if (problem.empty() && binds) problem = binding_problem(volume, wanted);
+    if (problem.empty() && binds) problem = duplicate_problem(volume, volumes);
+    if (!problem.empty()) {
+      omissions.push_back(fmt::format("volume {}: {}", volume.status.name(), problem));
+      continue;
+    }
+    items.push_back(object_manifest(csi, volume));
+    if (binds) items.push_back(persistent_volume_manifest(csi, volume));
+    if (binds && wanted.claims) items.push_back(claim_manifest(volume));
+  }
+  print_manifests(options, std::move(items));
+  for (const std::string& omission : omissions) note("skipped " + omission);
+  if (omissions.empty()) return {};
+  return fail(Code::kFailedPrecondition, "the output is valid, but it is not complete");
+}
+
+Status export_backups(const Options& options) {
+  ASSIGN_OR_RETURN(const auto csi, export_target(options));
+  const std::string& given = options.exports.storage;
+  const std::string storage = given.contains('/') ? given : "lvmd-snapshots/" + given;
+  if (!is_claim(storage))
+    return fail(Code::kInvalidArgument, "--storage \"{}\" is neither NAME nor NAMESPACE/NAME",
+                given);
+  const std::size_t slash = storage.find('/');
+  const BackupReference reference{
+      .storage = {.namespace_name = storage.substr(0, slash), .name = storage.substr(slash + 1)},
+      .claim = options.exports.claim};
+  RepositoryOptions access = options.repository;
+  while (access.location.ends_with('/')) access.location.pop_back();
+  if (!access.location.empty() && !access.location.ends_with("/" + reference.claim))
+    access.location += "/" + reference.claim;
+
+  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
+  ASSIGN_OR_RETURN(auto repository, Repository::open(daemon, access));
+  ASSIGN_OR_RETURN(const auto backups, repository.select(options.backup_id));
+  Json items = Json::array();
+  std::set<std::string> ids;
+  for (const v1::Backup& backup : backups) {
+    if (!is_uuid(backup.id()))
+      note(fmt::format("skipped backup {}: no cluster made it, so use `lvmctl restore`",
+                       backup.id()));
+    else if (ids.insert(backup.id()).second)
+      add_backup_manifests(items, csi, reference, backup, options.exports.objects_only);
+  }
+  print_manifests(options, std::move(items));
+  return {};
+}
+
+}  // namespace lvmd::ctl

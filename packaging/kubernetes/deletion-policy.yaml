@@ -1,0 +1,53 @@
+# `./dev manifests` generates this file from the chart's crds/deletion-policy.yaml.
+# The deletion of a CRD deletes all its objects, and no admission policy sees those deletions. The
+# namespace lvmd-snapshots has the passwords without which no backup can be read.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: lvmd-deletion
+  labels:
+    app.kubernetes.io/part-of: lvmd
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [apiextensions.k8s.io]
+        apiVersions: ["*"]
+        operations: [DELETE]
+        resources: [customresourcedefinitions]
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [namespaces]
+  matchConditions:
+    # resourceNames would not match the deletion of a collection.
+    - name: holds-data
+      expression: >-
+        oldObject.metadata.name in ['logicalvolumes.topolvm.io',
+        'logicalvolumes.topolvm.cybozu.com', 'snapshotbackupstorages.topolvm.io', 'lvmd-snapshots']
+  validations:
+    - expression: >-
+        has(oldObject.metadata.deletionTimestamp)
+        || oldObject.metadata.?annotations[?'lvmd.io/allow-deletion'].orValue('') == 'true'
+      reason: Forbidden
+      messageExpression: >-
+        'volumes or backups may depend on it. To delete it anyway, first run: kubectl annotate '
+        + request.resource.resource + ' ' + oldObject.metadata.name + ' lvmd.io/allow-deletion=true'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: lvmd-deletion
+  labels:
+    app.kubernetes.io/part-of: lvmd
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  policyName: lvmd-deletion
+  validationActions: [Deny]
