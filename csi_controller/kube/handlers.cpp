@@ -98,7 +98,7 @@ Status PersistentVolumesHandler::put(const json& object) {
 }
 
 Status PersistentVolumesHandler::erase(const json& object) {
-  protector_.forget(object_name_of(object));
+  protector_.forget(parse_volume_spec(object, driver_));
   return {};
 }
 

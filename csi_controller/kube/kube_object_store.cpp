@@ -166,12 +166,19 @@ class KubeObjectStore final : public ObjectStore {
   }
 
   Result<bool> has_selected_node(const std::string& claim) override {
-    const std::size_t slash = claim.find('/');
-    ASSIGN_OR_RETURN(const auto body,
-                     send({.path = claim_path(claim.substr(0, slash), claim.substr(slash + 1))}));
-    ASSIGN_OR_RETURN(const auto object, kube::parse_response(body));
+    ASSIGN_OR_RETURN(const auto object, read_claim(claim));
     return kube::map_member(member(object, "metadata"), "annotations")
         .contains("volume.kubernetes.io/selected-node");
+  }
+
+  Result<std::string> read_secret_name(const std::string& claim) override {
+    ASSIGN_OR_RETURN(const auto object, read_claim(claim));
+    const std::string name = string_member(member(object, "spec"), "storageClassName");
+    if (name.empty()) return fail(Code::kNotFound, "claim {} names no StorageClass", claim);
+    ASSIGN_OR_RETURN(const auto storage_class, read_json("/apis/storage.k8s.io/v1/storageclasses/" +
+                                                         kube::percent_encode(name)));
+    return string_member(member(storage_class, "parameters"),
+                         "csi.storage.k8s.io/node-stage-secret-name");
   }
 
   Result<std::string> recorded_handle(const LogicalVolume& object) override {
@@ -269,6 +276,16 @@ class KubeObjectStore final : public ObjectStore {
   Result<LogicalVolume> patch(const LogicalVolume& object, std::string body) {
     return send_for_object(
         {.method = "PATCH", .path = path_of(object.key.name), .body = std::move(body)});
+  }
+
+  Result<nlohmann::json> read_json(std::string path) {
+    ASSIGN_OR_RETURN(const auto body, send({.path = std::move(path)}));
+    return kube::parse_response(body);
+  }
+
+  Result<nlohmann::json> read_claim(const std::string& claim) {
+    const std::size_t slash = claim.find('/');
+    return read_json(claim_path(claim.substr(0, slash), claim.substr(slash + 1)));
   }
 
   Result<std::string> read_volume_handle(const std::string& name) {

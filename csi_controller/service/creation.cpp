@@ -190,12 +190,31 @@ bool is_misplaced(ObjectStore& store, const VolumeRequest& request, const Logica
          needs_first_node(store, request);
 }
 
+// The controller reads no Secret, so only the names can show that no pod could open the copy. A
+// template, or another namespace, is how users give a copy its own Secret [C-KEEP-4].
+Status check_secret(ObjectStore& store, const VolumeRequest& request) {
+  if (!request.source || !request.parameters.encrypted || request.parameters.claim.empty())
+    return {};
+  const auto name = store.read_secret_name(request.parameters.claim);
+  if (!name) return name.error().code == Code::kNotFound ? Status{} : std::unexpected(name.error());
+  const std::string needed = record_of(*request.source).secret;
+  if (!name->empty() && (needed.empty() || name->contains("${") || needed.ends_with("/" + *name)))
+    return {};
+  return fail(Code::kInvalidArgument,
+              "a copy has the passphrase of its source, but "
+              "csi.storage.k8s.io/node-stage-secret-name "
+              "of the StorageClass is \"{}\": use a StorageClass with the Secret {}",
+              *name, needed.empty() ? "of the source" : needed)
+      .about("parameters", *name);
+}
+
 Result<NewObject> plan_volume(ObjectStore& store, const VolumeRequest& request) {
   // Only new objects are refused. The deletion of a backup waits for restores that already exist.
   if (request.source && request.source->removal_wanted)
     return fail(Code::kNotFound, "the source, LogicalVolume {}, is being deleted",
                 request.source->key.name)
         .because(reason::kSourceNotFound);
+  RETURN_IF_ERROR(check_secret(store, request));
   ASSIGN_OR_RETURN(const auto size, size_for(request));
   if (!can_use_any_node(request)) {
     const std::string& node = request.source->spec.node_name;

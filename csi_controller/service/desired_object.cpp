@@ -233,12 +233,6 @@ std::string source_content(const VolumeRequest& request) {
   return request.source ? annotation_of(*request.source, api::kContentAnnotation) : std::string{};
 }
 
-api::StringMap initial_annotations(const std::string& content) {
-  api::StringMap annotations{{api::kProtectedAnnotation, "true"}};
-  if (!content.empty()) annotations[api::kContentAnnotation] = content;
-  return annotations;
-}
-
 std::string class_for(const VolumeRequest& request) {
   const std::string& requested = request.parameters.device_class;
   if (!requested.empty() || can_use_any_node(request)) return requested;
@@ -261,6 +255,20 @@ Result<std::string> object_name(const std::string& name, std::string_view field)
         .because(reason::kInvalidName)
         .about(field, name);
   return lower;
+}
+
+api::PersistentVolumeRecord record_of(const api::LogicalVolume& object) {
+  return api::parse_persistent_volume_record(
+      annotation_of(object, api::kPersistentVolumeAnnotation));
+}
+
+api::StringMap initial_annotations(const std::string& content, const std::string& secret) {
+  api::StringMap annotations{{api::kProtectedAnnotation, "true"}};
+  if (!content.empty()) annotations[api::kContentAnnotation] = content;
+  if (!secret.empty())
+    annotations[api::kPersistentVolumeAnnotation] =
+        to_string(api::PersistentVolumeRecord{.secret = secret});
+  return annotations;
 }
 
 Quantity size_of(const LogicalVolume& object) {
@@ -324,16 +332,16 @@ NewObject desired_volume(const VolumeRequest& request, const std::string& node, 
 
 NewObject desired_snapshot(const SnapshotRequest& request) {
   const LogicalVolume& source = request.source;
-  NewObject object{
-      .key = request.key,
-      .spec = {.name = request.key.name,
-               .node_name = source.spec.node_name,
-               .size = api::format_quantity(size_of(source)),
-               .device_class = source.spec.device_class,
-               .source = source.key.name,
-               .access_type = std::string{kReadOnly},
-               .encryption = source.spec.encryption},
-      .annotations = initial_annotations(annotation_of(source, api::kContentAnnotation))};
+  NewObject object{.key = request.key,
+                   .spec = {.name = request.key.name,
+                            .node_name = source.spec.node_name,
+                            .size = api::format_quantity(size_of(source)),
+                            .device_class = source.spec.device_class,
+                            .source = source.key.name,
+                            .access_type = std::string{kReadOnly},
+                            .encryption = source.spec.encryption},
+                   .annotations = initial_annotations(
+                       annotation_of(source, api::kContentAnnotation), record_of(source).secret)};
   object.annotations[kSourceVolumeAnnotation] = source.status.volume_id;
   if (request.is_online) object.annotations[kSnapshotModeAnnotation] = kOnlineMode;
   return object;

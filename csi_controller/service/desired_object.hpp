@@ -11,6 +11,7 @@
 
 #include "csi_controller/service/driver.hpp"
 #include "lib/api/logical_volume.hpp"
+#include "lib/api/persistent_volume_record.hpp"
 #include "lib/api/quantity.hpp"
 #include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
@@ -111,6 +112,13 @@ struct SnapshotRequest {
   api::LogicalVolume source{};
   bool is_online = false;
 };
+
+// What the object has recorded of its PersistentVolume. A snapshot has only its source's Secret.
+[[nodiscard]] api::PersistentVolumeRecord record_of(const api::LogicalVolume& object);
+
+// The annotations that protect an object, and that describe its data unless the value is empty.
+[[nodiscard]] api::StringMap initial_annotations(const std::string& content,
+                                                 const std::string& secret = {});
 
 // Returns the actual size, or the requested size until the node reports one.
 [[nodiscard]] api::Quantity size_of(const api::LogicalVolume& object);

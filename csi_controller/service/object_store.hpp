@@ -84,6 +84,10 @@ class ObjectStore {
   // Returns true if the scheduler has selected a node for the claim "NAMESPACE/NAME".
   [[nodiscard]] virtual Result<bool> has_selected_node(const std::string& claim) = 0;
 
+  // Returns the parameter node-stage-secret-name of the claim's StorageClass, which may be empty or
+  // a template. Returns NotFound if the claim or the class does not exist.
+  [[nodiscard]] virtual Result<std::string> read_secret_name(const std::string& claim) = 0;
+
   // Searches all PersistentVolumes for one that has the handle, and prefers one with a claim.
   [[nodiscard]] virtual Result<std::optional<PersistentVolumeSpec>> find_persistent_volume(
       const std::string& handle) = 0;

@@ -32,9 +32,7 @@ api::StringMap missing_annotations(const api::LogicalVolume& object,
   if (!object.annotations.contains(api::kProtectedAnnotation))
     wanted[api::kProtectedAnnotation] = "true";
   // The claim may be bound again through a second PersistentVolume.
-  const std::string recorded =
-      api::parse_persistent_volume_record(annotation_of(object, api::kPersistentVolumeAnnotation))
-          .name;
+  const std::string recorded = record_of(object).name;
   if (!volume.record.released.empty() && !recorded.empty() && recorded != volume.record.name)
     return wanted;
   wanted[api::kPersistentVolumeAnnotation] = to_string(volume.record);
@@ -48,9 +46,17 @@ api::StringMap missing_annotations(const api::LogicalVolume& object,
   return wanted;
 }
 
+// Returns AlreadyExists while the object records another PersistentVolume that still has a claim.
 Status record_once(ObjectStore& store, const PersistentVolumeSpec& reported) {
   ASSIGN_OR_RETURN(const auto object, find_volume(store, reported.handle));
   if (missing_annotations(object, reported).empty()) return {};
+  if (const std::string name = record_of(object).name;
+      !name.empty() && name != reported.record.name) {
+    const auto first = store.read_persistent_volume(name);
+    if (!first && first.error().code != Code::kNotFound) return std::unexpected(first.error());
+    if (first && first->handle == reported.handle && first->record.released.empty())
+      return fail(Code::kAlreadyExists, "PersistentVolume {} has the same handle", name);
+  }
   // The other replica may have recorded a newer state than the watch has reported here.
   ASSIGN_OR_RETURN(const auto volume, store.read_persistent_volume(reported.record.name));
   const api::StringMap missing = missing_annotations(object, volume);
@@ -107,6 +113,7 @@ void Protector::observe(const PersistentVolumeSpec& volume) {
   // csi-provisioner is about to delete such a volume.
   const bool is_obsolete = !volume.record.released.empty() && !volume.claim.uid.empty() &&
                            volume.reclaim_policy == "Delete";
+  if (!volume.record.released.empty()) forget(volume);
   if (volume.handle.empty() || is_obsolete) return;
   const auto holders = store_.cache().with_handle(volume.handle);
   if (!holders.empty() && (is_recorded(holders.front(), volume) || record_once(store_, volume)))
@@ -115,9 +122,11 @@ void Protector::observe(const PersistentVolumeSpec& volume) {
   pending_[volume.record.name] = {.handle = volume.handle};
 }
 
-void Protector::forget(const std::string& name) {
+void Protector::forget(const PersistentVolumeSpec& volume) {
   const std::lock_guard lock{pending_mutex_};
-  pending_.erase(name);
+  pending_.erase(volume.record.name);
+  for (auto& [name, other] : pending_)
+    if (other.handle == volume.handle) other.attempts = {};
 }
 
 void Protector::retry_volumes(Time now) {
@@ -129,13 +138,16 @@ void Protector::retry_volumes(Time now) {
           (!store_.cache().with_handle(volume.handle).empty() ||
            store_.cache().get(name).value_or(ObjectSummary{}).lacks_volume_id))
         due.emplace(name, volume);
+    std::erase_if(pending_, [&](const auto& one) { return due.contains(one.first); });
   }
   for (auto& [name, volume] : due) {
-    forget(name);
     const Status done = retry_volume(name);
     if (done || done.error().code == Code::kNotFound) continue;
     log_protection_error(name, done);
     volume.attempts.back_off(now);
+    // Only an event of the other PersistentVolume can change this.
+    if (done.error().code == Code::kAlreadyExists && volume.attempts.count > 1)
+      volume.attempts.next = Time::max();
     const std::lock_guard lock{pending_mutex_};
     pending_.emplace(name, volume);
   }
@@ -182,6 +194,10 @@ void Protector::run_once(Time now) {
 Status Protector::protect(const std::string& name) {
   ASSIGN_OR_RETURN(const auto object, store_.read(name));
   ASSIGN_OR_RETURN(const auto handle, store_.recorded_handle(object));
+  if (object.is_imported() && !is_snapshot(object) && handle != object.volume_id()) {
+    ASSIGN_OR_RETURN(const auto volume, store_.find_persistent_volume(object.volume_id()));
+    return volume ? record_once(store_, *volume) : Status{};
+  }
   if (object.lacks_volume_id ? !api::is_label_value(handle) : handle != object.volume_id())
     return {};
   MetadataChange change;
@@ -190,7 +206,10 @@ Status Protector::protect(const std::string& name) {
     ASSIGN_OR_RETURN(const auto volume, store_.read_persistent_volume(object.spec.name));
     change.annotations = missing_annotations(object, volume);
   } else if (!object.annotations.contains(api::kProtectedAnnotation)) {
-    change.annotations[api::kProtectedAnnotation] = "true";
+    // The source may be gone when the snapshot is restored [C-KEEP-4].
+    const auto source =
+        store_.read_persistent_volume(object.spec.source).value_or(PersistentVolumeSpec{});
+    change.annotations = initial_annotations(source.record.content, source.record.secret);
   }
   RETURN_IF_ERROR(store_.set_metadata(object, change));
   return {};

@@ -31,8 +31,8 @@ class Protector {
   // Records a new or changed PersistentVolume in its object. Sends no request if the cache shows
   // that this is done. If it fails, or there is no object yet, run_once() does it later.
   void observe(const PersistentVolumeSpec& volume);
-  // Call it for a deleted PersistentVolume.
-  void forget(const std::string& name);
+  // Call it for a deleted PersistentVolume. Another one with its handle is then recorded.
+  void forget(const PersistentVolumeSpec& volume);
 
   // Calls run_once() periodically until a stop is requested.
   void run(const std::stop_token& stop);

@@ -88,13 +88,14 @@ Step name_repository_of_backup(const LogicalVolume& desired, const SnapshotObser
   if (!volume.source->claim.empty())
     return name_repository(desired, observed, split_claim(volume.source->claim));
   // The PVC is that of the snapshot's source volume.
-  if (!observed.persistent_volume) return FindPersistentVolume{volume.source->spec_name};
+  const std::string& name = volume.source->exists ? volume.source->spec_name : desired.spec.source;
+  if (!observed.persistent_volume) return FindPersistentVolume{name};
   if (!observed.persistent_volume->found)
     return UnmetTransferPrecondition{
         make_error(
             Code::kUnavailable,
             "there is no PersistentVolume \"{}\", so the PVC of spec.source \"{}\" is unknown",
-            volume.source->spec_name, desired.spec.source)
+            name, desired.spec.source)
             .because(reconciler_reason::kNoPersistentVolume)};
   return name_repository(desired, observed, *observed.persistent_volume->found);
 }

@@ -203,6 +203,20 @@ class PersistentVolumes(RecoveryCase):
                 volume_capabilities=[{"mount": {"fs_type": "xfs"},
                                       "access_mode": {"mode": "SINGLE_NODE_WRITER"}}]))
 
+    def test_a_copy_with_another_secret(self) -> None:
+        """[C-KEEP-4]"""
+        for name in ("first", "second"):
+            secret, encrypted = objects.storage_class(name, {"device-class": "thin"}, key=name * 4)
+            self.create(secret)
+            self.create(encrypted | {"volumeBindingMode": "Immediate"})
+        self.wait_until_bound(self.make_claim("first", "8Mi"))
+        self.create(objects.snapshot(self.name, self.name))
+        self.wait_for_snapshot(self.name)
+        right, wrong = (self.make_claim(name, "8Mi", f"-{name}", objects.of_snapshot(self.name))
+                        for name in ("first", "second"))
+        self.wait_until_bound(right)
+        self.wait_for_event(wrong.uid, "ProvisioningFailed", "the Secret default/first")
+
     def test_an_export_guesses_nothing(self) -> None:
         node, (first, second) = self.stage.node, (str(uuid.uuid4()) for _ in range(2))
         for name in (first, second, "of-the-host"):

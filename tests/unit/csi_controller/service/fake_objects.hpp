@@ -45,6 +45,8 @@ class FakeObjects final : public ObjectStore {
   std::set<std::string> immediate_claims;
   // The results of recorded_handle(), by spec.name.
   std::map<std::string, std::string> recorded;
+  // The results of read_secret_name(), by claim.
+  std::map<std::string, std::string> secret_names;
   bool ready = true;
   // The watch reports nothing while it is set, as if it were late.
   bool watch_is_late = false;
@@ -107,6 +109,12 @@ class FakeObjects final : public ObjectStore {
     for (const auto& [name, volume] : persistent_volumes)
       if (volume.handle == handle) return volume;
     return std::nullopt;
+  }
+
+  Result<std::string> read_secret_name(const std::string& claim) override {
+    const std::lock_guard lock{mutex_};
+    if (!secret_names.contains(claim)) return fail(Code::kNotFound, "there is no {}", claim);
+    return secret_names.at(claim);
   }
 
   Result<bool> has_selected_node(const std::string& claim) override {

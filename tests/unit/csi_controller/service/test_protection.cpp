@@ -1,5 +1,6 @@
 // What csi-controller copies from PersistentVolumes and contents to their objects.
 #include "csi_controller/service/changes.hpp"
+#include "csi_controller/service/creation.hpp"
 #include "csi_controller/service/protection.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/csi_controller/service/fake_objects.hpp"
@@ -35,8 +36,16 @@ TEST_CASE("an object records the PersistentVolume that has a claim [C-KEEP-1, C-
   protector.observe(first);
   CHECK(store.requests.empty());
 
-  first.record.released = "true";
   protector.observe(add_persistent_volume(store, "second"));
+  for (const int hours : {1, 2, 3}) {
+    store.requests.clear();
+    protector.run_once(Protector::Time{std::chrono::hours{hours}});
+  }
+  CHECK(store.requests.empty());
+  CHECK(annotated_claim(*store.find("pvc-1")) == "shop/first");
+  first.record.released = "true";
+  protector.observe(first);
+  protector.run_once({});
   protector.observe(first);
   CHECK(annotated_claim(*store.find("pvc-1")) == "shop/second");
 }
@@ -45,14 +54,40 @@ TEST_CASE("only a snapshot that has a content becomes protected [C-KEEP-1]", "[c
   FakeObjects store;
   store.add(sample_snapshot());
   store.add(sample_snapshot("by-hand"));
+  add_persistent_volume(store, "pvc-1");
   store.recorded["snapshot-1"] = "uid-of-snapshot-1";
   Protector protector{store};
   protector.run_once({});
   CHECK(is_protected(*store.find("snapshot-1")));
+  CHECK(annotation_of(*store.find("snapshot-1"), api::kContentAnnotation) == "ext4");
   CHECK_FALSE(is_protected(*store.find("by-hand")));
   store.requests.clear();
   protector.run_once(Protector::Time{std::chrono::hours{1}});
   CHECK(store.requests.empty());
+}
+
+TEST_CASE("an imported object is protected under any name [C-KEEP-1]", "[controller]") {
+  FakeObjects store;
+  api::LogicalVolume object = sample_volume("other-name");
+  object.imported_id = object.status.volume_id = add_persistent_volume(store, "pvc-1").handle;
+  store.add(object);
+  Protector{store}.run_once({});
+  CHECK(is_protected(*store.find("other-name")));
+}
+
+TEST_CASE("an encrypted copy needs the Secret of its source [C-KEEP-4]", "[controller]") {
+  for (const std::string name : {"", "other", "key", "${pvc.name}"}) {
+    FakeObjects store;
+    store.set_nodes({{.name = "n1", .capacities = {{"00feature-encryption", 1}}}});
+    store.secret_names["shop/copy"] = name;
+    VolumeRequest request{.key = {.name = "copy"},
+                          .parameters = {.claim = "shop/copy", .encrypted = true},
+                          .source = sample_snapshot()};
+    request.source->annotations = initial_annotations("", "shop/key");
+    CAPTURE(name);
+    CHECK(create_volume(store, request, long_limit()).has_value() ==
+          (!name.empty() && name != "other"));
+  }
 }
 
 TEST_CASE("a PersistentVolume gets an object when a call needs its data [C-KEEP-3]",
