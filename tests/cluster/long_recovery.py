@@ -15,7 +15,7 @@ from tools.testbed.cluster.objects import DEVICE
 from tools.testbed.kube import NODE, SECOND_NODE
 from tools.testbed.kube.client import Client
 
-from .claim_case import MIB, bytes_of
+from .claim_case import MIB
 from .recovery_case import RecoveryCase
 
 _BLOCK = [{"block": {}, "access_mode": {"mode": "SINGLE_NODE_WRITER"}}]
@@ -130,10 +130,10 @@ class Clusters(RecoveryCase):
         handle = claim.handle()
         checksum = self.checksum(handle)
         for old, new in ((NODE, SECOND_NODE), (SECOND_NODE, NODE)):
+            self.assertIn("availableCapacity", self.stage.controller.call("GetCapacity"))
             self.join(new)
-            self.eventually("no capacity is offered", lambda: not any(
-                bytes_of(each["capacity"]) for each in self.capacities(old).values()),
-                lambda: self.capacities(old))
+            self.assertEqual(json.loads(self.stage.controller.call("GetCapacity")),
+                             {"maximumVolumeSize": "0"})
             self.assertIn(f"Node {new} has the label", self.stage.controller.call(
                 "CreateVolume", name="refused", volume_capabilities=_BLOCK))
 
