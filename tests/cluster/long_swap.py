@@ -51,6 +51,8 @@ class Writer:
 
 class Swap(ClaimCase):
     stage: swap_stage.SwapStage
+    # Beside the writers, TopoLVM needs minutes for one pod on a slow emulated node.
+    limit_seconds = 300
 
     @classmethod
     def setUpClass(cls) -> None:
