@@ -225,7 +225,7 @@ class PersistentVolumes(RecoveryCase):
 
         def check_skips(options: str, reason: str) -> None:
             code, output = node.run(f"lvmctl export {options}")
-            self.assertEqual((code, "items:\n  []" in output, reason in output), (1, True, True), output)
+            self.assertEqual((code, "items: []" in output, reason in output), (1, True, True), output)
 
         check_skips("of-the-host", "belongs to the host")
         check_skips("", "--claim")
