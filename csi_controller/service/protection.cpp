@@ -207,9 +207,10 @@ Status Protector::protect(const std::string& name) {
     change.annotations = missing_annotations(object, volume);
   } else if (!object.annotations.contains(api::kProtectedAnnotation)) {
     // The source may be gone when the snapshot is restored [C-KEEP-4].
-    const auto source =
-        store_.read_persistent_volume(object.spec.source).value_or(PersistentVolumeSpec{});
-    change.annotations = initial_annotations(source.record.content, source.record.secret);
+    const auto source = store_.read_persistent_volume(object.spec.source);
+    if (!source && source.error().code != Code::kNotFound) return std::unexpected(source.error());
+    const auto record = source.value_or(PersistentVolumeSpec{}).record;
+    change.annotations = initial_annotations(record.content, record.secret);
   }
   RETURN_IF_ERROR(store_.set_metadata(object, change));
   return {};

@@ -24,11 +24,13 @@ Result<LogicalVolume> find_source(const csi_v1::VolumeContentSource& source, Obj
                 "volume_content_source has neither snapshot nor volume: set one");
   if (source.has_volume()) return require_volume(store, source.volume().volume_id(), limit);
   ASSIGN_OR_RETURN(auto snapshot, require_snapshot(store, source.snapshot().snapshot_id(), limit));
+  if (snapshot.annotations.contains(api::kContentAnnotation) || snapshot.spec.source.empty())
+    return snapshot;
   // An older csi-controller, or TopoLVM, has not recorded the content.
-  if (!snapshot.annotations.contains(api::kContentAnnotation))
-    if (const auto origin = store.read(snapshot.spec.source))
-      snapshot.annotations[api::kContentAnnotation] =
-          annotation_of(*origin, api::kContentAnnotation);
+  const auto origin = store.read(snapshot.spec.source);
+  if (!origin && origin.error().code != Code::kNotFound) return origin;
+  if (origin)
+    snapshot.annotations[api::kContentAnnotation] = annotation_of(*origin, api::kContentAnnotation);
   return snapshot;
 }
 

@@ -95,6 +95,24 @@ class Objects(RecoveryCase):
         claim.delete()
         self.wait_for_volumes({})
 
+    @pytest.mark.long
+    def test_a_terabyte_in_a_full_pool(self) -> None:
+        """An import needs no space. [R-IMPORT-1]"""
+        claim = self.written_claim()
+        handle, shell = claim.handle(), self.stage.node.shell
+        checksum = self.checksum(handle)
+        shell(f"lvchange --errorwhenfull y {VOLUME_GROUP}/pool; "
+              f"lvextend --size 1T {VOLUME_GROUP}/{handle}")
+        self.addCleanup(shell, f"lvchange --errorwhenfull n {VOLUME_GROUP}/pool")
+        shell(f"blkdiscard --force --zeroout --offset 8M --length 3G /dev/{VOLUME_GROUP}/{handle} "
+              "|| true; dmsetup status | grep out_of_data_space", timeout=600)
+        self.create_again(self.lose_objects())
+        self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=120s")
+        self.assertEqual((claim.handle(), self.checksum(handle)), (handle, checksum))
+        self.assertEqual(claim.logical_volume()["status"]["currentSize"], "1Ti")
+        claim.delete()
+        self.wait_for_volumes({})
+
     def lose_objects(self, older: bool = False) -> list[dict[str, Any]]:
         saved = self.get(OBJECTS)["items"]
         self.stage.reconciler.stop()

@@ -56,8 +56,10 @@ TEST_CASE("only a snapshot that has a content becomes protected [C-KEEP-1]", "[c
   store.add(sample_snapshot("by-hand"));
   add_persistent_volume(store, "pvc-1");
   store.recorded["snapshot-1"] = "uid-of-snapshot-1";
+  store.failures.insert({"read_volume", make_error(Code::kUnavailable, "timeout")});
   Protector protector{store};
   protector.run_once({});
+  protector.run_once(Protector::Time{std::chrono::minutes{1}});
   CHECK(is_protected(*store.find("snapshot-1")));
   CHECK(annotation_of(*store.find("snapshot-1"), api::kContentAnnotation) == "ext4");
   CHECK_FALSE(is_protected(*store.find("by-hand")));
