@@ -105,7 +105,7 @@ class Objects(RecoveryCase):
               f"lvextend --size 1T {VOLUME_GROUP}/{handle}")
         self.addCleanup(shell, f"lvchange --errorwhenfull n {VOLUME_GROUP}/pool")
         shell(f"blkdiscard --force --zeroout --offset 8M --length 3G /dev/{VOLUME_GROUP}/{handle} "
-              "|| true; dmsetup status | grep out_of_data_space", timeout=600)
+              "|| true; dmsetup status | grep out_of_data_space")
         self.create_again(self.lose_objects())
         self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=120s")
         self.assertEqual((claim.handle(), self.checksum(handle)), (handle, checksum))
