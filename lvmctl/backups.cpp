@@ -66,12 +66,13 @@ Result<std::string> prepare_restore(Daemon& daemon, const Options& options,
       return fail(Code::kAlreadyExists,
                   "volume {} exists, and a restore overwrites nothing: choose another name",
                   options.name);
-    if (!options.mkfs_option_class.empty() &&
-        options.mkfs_option_class != existing->status.mkfs_option_class())
-      return fail(Code::kAlreadyExists,
-                  "the incomplete volume {0} was created without --mkfs-option-class {1}: run "
-                  "`lvmctl remove {0}`, and repeat the command",
-                  options.name, options.mkfs_option_class);
+    for (const AttributeKind& kind : kAttributeKinds)
+      if (const std::string& value = options.attributes.*kind.member;
+          !value.empty() && value != get_attributes(existing->status).*kind.member)
+        return fail(Code::kAlreadyExists,
+                    "the incomplete volume {0} was created without --{1} {2}: run "
+                    "`lvmctl remove {0}`, and repeat the command",
+                    options.name, kind.parameter, value);
     target = existing->key();
     return existing->status.restore();
   }
@@ -79,8 +80,12 @@ Result<std::string> prepare_restore(Daemon& daemon, const Options& options,
   target = {options.name, device_class.name()};
   // lvmd remembers a restore that has succeeded, even after its volume was removed.
   std::string id = std::string{kRestorePrefix} + new_uuid();
-  RETURN_IF_ERROR(
-      create(daemon, target, size, id, {backup.encrypted(), options.mkfs_option_class}));
+  client::NewVolume wanted{.volume = target,
+                           .size = {static_cast<std::int64_t>(size)},
+                           .restore = id,
+                           .attributes = options.attributes};
+  if (backup.encrypted()) wanted.attributes.encryption = kLuks2;
+  RETURN_IF_ERROR(daemon.create(wanted));
   return id;
 }
 

@@ -61,8 +61,7 @@ struct Options {
   std::string device_class;
   std::string size;
 
-  bool encrypted = false;
-  std::string mkfs_option_class;
+  VolumeAttributes attributes;
   // In the order of kIoLimitKinds. Empty if the option is absent.
   std::array<std::string, kIoLimitKinds.size()> io_limits;
   std::string key_file;

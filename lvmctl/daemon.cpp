@@ -131,6 +131,13 @@ Result<Daemon> Daemon::connect(const std::string& socket_path, Access access) {
               group_of(socket_path) + (access == Access::kRead ? " or lvmd-ro" : ""));
 }
 
+Result<std::uint64_t> Daemon::create(const client::NewVolume& wanted) {
+  auto size = client::create_volume(*connection_, wanted);
+  if (size) return static_cast<std::uint64_t>(size->value);
+  explain(size.error());
+  return std::unexpected(std::move(size.error()));
+}
+
 void Daemon::explain(Error& error) const {
   const std::string& socket = connection_->socket_path();
   if (error.code == Code::kUnimplemented)

@@ -45,15 +45,19 @@ class Daemon {
 
   // Makes a unary call, for example call<proto::LVService>(&Stub::CreateLV, request).
   template <typename Service, typename Request, typename Response>
-  [[nodiscard]] Result<Response> call(
-      grpc::Status (Service::Stub::*method)(grpc::ClientContext*, const Request&, Response*),
-      const Request& request, const client::Connection::Metadata& metadata = {}) {
-    auto response = connection_->call(*connection_->stub<Service>(), method, request, metadata);
+  [[nodiscard]] Result<Response> call(grpc::Status (Service::Stub::*method)(grpc::ClientContext*,
+                                                                            const Request&,
+                                                                            Response*),
+                                      const Request& request) {
+    auto response = connection_->call(*connection_->stub<Service>(), method, request);
     if (!response) explain(response.error());
     return response;
   }
 
   [[nodiscard]] Result<v1::NodeStatus> status(bool with_volumes);
+
+  // Returns the actual size in bytes.
+  [[nodiscard]] Result<std::uint64_t> create(const client::NewVolume& wanted);
 
   // Calls status() and find_volume().
   [[nodiscard]] Result<Volume> volume(std::string_view name, std::string_view device_class);

@@ -10,7 +10,7 @@
 #include "lib/api/inventory.hpp"
 #include "lib/api/names.hpp"
 #include "lib/api/persistent_volume_record.hpp"
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/this_process.hpp"
 #include "lvmctl/host.hpp"
 #include "lvmctl/repository.hpp"
@@ -90,14 +90,15 @@ Json object_manifest(const HostConfig::Csi& csi, const Exported& volume) {
             {"nodeName", csi.node_name},
             {"size", quantity_of(status.size_bytes())}};
   set_unless_empty(spec, "deviceClass", status.device_class());
-  if (status.encrypted()) spec["encryption"] = feature::kLuks2;
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (!status.read_only() || kind.member == &VolumeAttributes::encryption)
+      set_unless_empty(spec, kind.field, get_attributes(status).*kind.member);
   if (status.read_only()) {
     spec["source"] = volume.source.empty() ? kUnknownSource : volume.source;
     spec["accessType"] = "ro";
     set_unless_empty(annotations, kSourceVolumeAnnotation, status.origin());
   } else {
     set_unless_empty(annotations, kClaimAnnotation, status.claim());
-    set_unless_empty(spec, "mkfsOptionClass", status.mkfs_option_class());
     set_unless_empty(spec, "ioLimits", status.io_limits());
   }
   return manifest(fmt::format("{}/{}", to_string(group), api::kVersion), api::kKind,

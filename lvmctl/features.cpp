@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "lib/api/quantity.hpp"
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmctl/terminal.hpp"
@@ -26,11 +26,8 @@ bool has_limit_options(const Options& options) {
 }  // namespace
 
 Status check_features(const v1::NodeStatus& node, const Options& options) {
-  for (const auto& [name, is_needed] :
-       {std::pair{feature::kEncryption, options.encrypted},
-        std::pair{feature::kIoLimits, has_limit_options(options)},
-        std::pair{feature::kMkfsOptions, !options.mkfs_option_class.empty()}})
-    if (is_needed && std::ranges::count(node.features(), name) == 0)
+  for (const std::string_view name : features_of(options.attributes, has_limit_options(options)))
+    if (std::ranges::count(node.features(), name) == 0)
       return fail(Code::kFailedPrecondition,
                   "the running lvmd {} does not have the feature {}: upgrade and restart it",
                   node.version(), name);
@@ -80,12 +77,10 @@ std::string describe_feature_users(const v1::NodeStatus& node) {
   std::vector<std::string> users;
   for (const v1::VolumeGroupStatus& group : node.volume_groups())
     for (const v1::VolumeStatus& volume : group.volumes()) {
-      std::vector<std::string_view> names;
-      if (volume.encrypted()) names.push_back(feature::kEncryption);
-      if (!volume.io_limits().empty()) names.push_back(feature::kIoLimits);
-      // Once the file system exists, the options no longer matter.
-      if (!volume.mkfs_option_class().empty() && volume.fs_type().empty())
-        names.push_back(feature::kMkfsOptions);
+      VolumeAttributes used = get_attributes(volume);
+      for (const AttributeKind& kind : kAttributeKinds)
+        if (kind.only_affects_formatting && !volume.fs_type().empty()) (used.*kind.member).clear();
+      const auto names = features_of(used, !volume.io_limits().empty());
       if (!names.empty())
         users.push_back(fmt::format("{} ({})",
                                     volume.claim().empty() ? volume.name() : volume.claim(),

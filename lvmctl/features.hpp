@@ -1,4 +1,4 @@
-// What lvmctl's commands share about encryption, IO limits and mkfs options.
+// What lvmctl's commands share about attributes, IO limits and passphrases.
 #pragma once
 
 #include <string>

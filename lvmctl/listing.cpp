@@ -2,6 +2,7 @@
 #include <sys/sysmacros.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "lib/base/write_error_record.hpp"
 #include "lvmctl/usage.hpp"
@@ -42,27 +43,32 @@ Json volume_json(const Volume& volume, const Usage& usage) {
     return bytes ? Json(*bytes) : Json();
   };
   const std::size_t slash = status.claim().find('/');
-  return {
-      {"name", volume.name()},
-      {"deviceClass", status.device_class()},
-      {"volumeGroup", volume.volume_group},
-      {"thinPool", status.thin_pool()},
-      {"path", volume.path()},
-      {"state", state_of(status, usage)},
-      {"sizeBytes", status.size_bytes()},
-      {"usedBytes", number(usage.file_system_bytes)},
-      {"allocatedBytes", number(usage.allocated_bytes)},
-      {"origin", status.origin()},
-      {"content", content_of(status, usage)},
-      {"encrypted", status.encrypted()},
-      {"mkfsOptionClass", status.mkfs_option_class()},
-      {"ioLimits", status.io_limits()},
-      {"mounts", targets_of(usage)},
-      {"claim", slash == std::string::npos ? Json()
-                                           : Json{{"namespace", status.claim().substr(0, slash)},
-                                                  {"name", status.claim().substr(slash + 1)}}},
-      {"owner", status.owner()},
-      {"tags", std::vector<std::string>{status.tags().begin(), status.tags().end()}}};
+  Json object{{"name", volume.name()},
+              {"deviceClass", status.device_class()},
+              {"volumeGroup", volume.volume_group},
+              {"thinPool", status.thin_pool()},
+              {"path", volume.path()},
+              {"state", state_of(status, usage)},
+              {"sizeBytes", status.size_bytes()},
+              {"usedBytes", number(usage.file_system_bytes)},
+              {"allocatedBytes", number(usage.allocated_bytes)},
+              {"origin", status.origin()},
+              {"content", content_of(status, usage)}};
+  const VolumeAttributes attributes = get_attributes(status);
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (kind.is_boolean())
+      object[std::string{kind.parameter}] = !(attributes.*kind.member).empty();
+    else
+      object[kind.field] = attributes.*kind.member;
+  object["ioLimits"] = status.io_limits();
+  object["mounts"] = targets_of(usage);
+  object["claim"] = slash == std::string::npos
+                        ? Json()
+                        : Json{{"namespace", status.claim().substr(0, slash)},
+                               {"name", status.claim().substr(slash + 1)}};
+  object["owner"] = status.owner();
+  object["tags"] = std::vector<std::string>{status.tags().begin(), status.tags().end()};
+  return object;
 }
 
 // The claim of the volume's origin, or the origin's name if it has no claim.
@@ -112,15 +118,19 @@ std::string details_of(const Volume& volume, const Usage& usage) {
                         {"State:", state_of(status, usage)},
                         {"Size:", fmt::format("{} ({} bytes)", format_size(status.size_bytes()),
                                               status.size_bytes())},
-                        {"Content:", content_of(status, usage)},
-                        {"Encryption:", status.encrypted() ? "LUKS2" : ""},
-                        {"Mkfs options:", status.mkfs_option_class()},
-                        {"IO limits:", status.io_limits()},
-                        {"Used by files:", share(usage.file_system_bytes)},
-                        {"Used in the pool:", share(usage.allocated_bytes)},
-                        {"Origin:", status.origin()},
-                        {"Owner:", status.owner()},
-                        {"Tags:", fmt::format("{}", fmt::join(status.tags(), ", "))}};
+                        {"Content:", content_of(status, usage)}};
+  for (const AttributeKind& kind : kAttributeKinds) {
+    std::string value = get_attributes(status).*kind.member;
+    if (kind.is_boolean())
+      for (char& letter : value) letter = static_cast<char>(std::toupper(letter));
+    rows.push_back({fmt::format("{}:", kind.label), value});
+  }
+  rows.insert(rows.end(), {{"IO limits:", status.io_limits()},
+                           {"Used by files:", share(usage.file_system_bytes)},
+                           {"Used in the pool:", share(usage.allocated_bytes)},
+                           {"Origin:", status.origin()},
+                           {"Owner:", status.owner()},
+                           {"Tags:", fmt::format("{}", fmt::join(status.tags(), ", "))}});
   for (const Mount& mount : usage.mounts) rows.push_back({"Mounted at:", mount.target});
   if (usage.mounts.empty()) rows.push_back({"Mounted at:", ""});
   return table(std::move(rows), /*heading=*/false);

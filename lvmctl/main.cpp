@@ -34,7 +34,7 @@ class CommandLine {
   CLI::Option* add_volume(CLI::App& app);
   void add_class(CLI::App& app, const std::string& description);
   void add_yes(CLI::App& app);
-  void add_mkfs_class(CLI::App& app);
+  void add_attribute(CLI::App& app, const AttributeKind& kind);
   void add_key_file(CLI::App& app);
   void add_limits(CLI::App& app);
   void add_repository(CLI::App& app);
@@ -112,10 +112,13 @@ void CommandLine::add_yes(CLI::App& app) {
   app.add_flag("-y,--yes", options_.yes, "do not ask for confirmation");
 }
 
-void CommandLine::add_mkfs_class(CLI::App& app) {
-  app.add_option("--mkfs-option-class", options_.mkfs_option_class,
-                 "one of the mkfs-option-classes of lvmd.yaml")
-      ->type_name("NAME");
+void CommandLine::add_attribute(CLI::App& app, const AttributeKind& kind) {
+  const std::string flag = fmt::format("--{}", kind.parameter);
+  std::string& value = options_.attributes.*kind.member;
+  if (kind.is_boolean())
+    app.add_flag_callback(flag, [&value, &kind] { value = kind.true_value; }, kind.help);
+  else
+    app.add_option(flag, value, kind.help)->type_name("NAME");
 }
 
 void CommandLine::add_key_file(CLI::App& app) {
@@ -184,9 +187,7 @@ void CommandLine::add_volume_commands() {
   add_name(create);
   add_size(create);
   add_class(create, "the device class; default: that of lvmd.yaml");
-  create.add_flag("--encrypted", options_.encrypted,
-                  "encrypt it; the first mount sets the passphrase");
-  add_mkfs_class(create);
+  for (const AttributeKind& kind : kAttributeKinds) add_attribute(create, kind);
   add_limits(create);
 
   CLI::App& resize = command(app_, "resize", "expand a volume and its file system", &resize_volume);
@@ -278,7 +279,9 @@ void CommandLine::add_backup_commands() {
   add_backup(restore)->required();
   restore.add_option("NAME", options_.name, "the name of the new volume")->required();
   add_class(restore, "the device class; default: that of lvmd.yaml");
-  add_mkfs_class(restore);
+  // The backup decides whether the volume is encrypted.
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (kind.member != &VolumeAttributes::encryption) add_attribute(restore, kind);
   restore.add_option("--size", options_.size, "default: that of the backup")->type_name("SIZE");
   for (CLI::App* const app : {&backup, &list, &check, &remove, &restore}) add_repository(*app);
   add_export_commands(backup);

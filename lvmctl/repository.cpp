@@ -8,7 +8,7 @@
 #include <csignal>
 #include <thread>
 
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/base/unique_fd.hpp"
@@ -72,7 +72,7 @@ Error error_of(const v1::Transfer& transfer) {
 
 std::uint64_t usable_bytes(const v1::Backup& backup) {
   return backup.size_bytes() -
-         (backup.encrypted() ? std::min(feature::kLuksHeaderBytes, backup.size_bytes()) : 0);
+         (backup.encrypted() ? std::min(kLuksHeaderBytes, backup.size_bytes()) : 0);
 }
 
 void defer_signals() {

@@ -16,7 +16,6 @@
 #include "lvmctl/usage.hpp"
 #include "lvmd.grpc.pb.h"
 #include "lvmd/v1/mount.grpc.pb.h"
-#include "lvmd/v1/volume.grpc.pb.h"
 
 namespace lvmd::ctl {
 namespace {
@@ -106,27 +105,6 @@ Status check_name_for_raw_block(std::string_view name) {
               new_uuid());
 }
 
-Result<std::uint64_t> create(Daemon& daemon, const client::VolumeName& volume,
-                             std::uint64_t size_bytes, const std::string& restore_id,
-                             const client::VolumeFormat& format) {
-  if (format.encrypted || !format.mkfs_option_class.empty()) {
-    auto request = make_volume_request<v1::CreateVolumeRequest>(volume);
-    request.set_size_bytes(static_cast<std::int64_t>(size_bytes));
-    request.set_encrypted(format.encrypted);
-    request.set_mkfs_option_class(format.mkfs_option_class);
-    ASSIGN_OR_RETURN(const auto created,
-                     daemon.call<v1::VolumeService>(&v1::VolumeService::Stub::CreateVolume, request,
-                                                    {{client::kRestoreKey, restore_id}}));
-    return static_cast<std::uint64_t>(created.size_bytes());
-  }
-  auto request = make_volume_request<proto::CreateLVRequest>(volume);
-  request.set_size_bytes(static_cast<std::int64_t>(size_bytes));
-  ASSIGN_OR_RETURN(const auto created,
-                   daemon.call<proto::LVService>(&LvStub::CreateLV, request,
-                                                 {{client::kRestoreKey, restore_id}}));
-  return static_cast<std::uint64_t>(created.volume().size_bytes());
-}
-
 Status copy(Daemon& daemon, const Volume& source, const std::string& name,
             const std::string& access_type, std::uint64_t size_bytes, const std::string& tag) {
   if (source.status.thin_pool().empty())
@@ -166,8 +144,9 @@ Status create_volume(const Options& options) {
   const auto existed = find_volume(node, volume.name, volume.device_class);
   ASSIGN_OR_RETURN(const auto limits, requested_limits(options, {}));
   RETURN_IF_ERROR(check_features(node, options));
-  const auto created =
-      create(daemon, volume, wanted, "", {options.encrypted, options.mkfs_option_class});
+  const auto created = daemon.create({.volume = volume,
+                                      .size = {static_cast<std::int64_t>(wanted)},
+                                      .attributes = options.attributes});
   if (!created && existed && created.error().code == Code::kAlreadyExists)
     return fail(Code::kAlreadyExists,
                 "volume {} exists with {} in class {}: choose another name, or use `lvmctl resize`",

@@ -23,12 +23,6 @@ inline constexpr std::string_view kTemporaryTag = "lvmctl-backup=";
 [[nodiscard]] Status report(Daemon& daemon, const Options& options,
                             const client::VolumeName& volume, std::string_view sentence);
 
-// Creates a volume. `restore_id` names the restore that must fill it, or is empty. Returns its
-// size.
-[[nodiscard]] Result<std::uint64_t> create(Daemon& daemon, const client::VolumeName& volume,
-                                           std::uint64_t size_bytes, const std::string& restore_id,
-                                           const client::VolumeFormat& format);
-
 // Creates a snapshot ("ro") or a clone ("rw") of a thin volume. A size of 0 is that of the source.
 [[nodiscard]] Status copy(Daemon& daemon, const Volume& source, const std::string& name,
                           const std::string& access_type, std::uint64_t size_bytes,

@@ -29,6 +29,9 @@ std::string new_object_body(const NewObject& object) {
   json spec{{"size", object.spec.size}};
   for (const auto& [name, field] : api::kSpecStringFields)
     if (const std::string& text = object.spec.*field; !text.empty()) spec[name] = text;
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (const std::string& text = object.spec.attributes.*kind.member; !text.empty())
+      spec[kind.field] = text;
   return to_body({{"apiVersion", fmt::format("{}/{}", to_string(object.key.group), api::kVersion)},
                   {"kind", api::kKind},
                   {"metadata", std::move(metadata)},

@@ -13,7 +13,7 @@
 #include "csi_controller/service/waiter.hpp"
 #include "lib/api/condition.hpp"
 #include "lib/api/names.hpp"
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/reason.hpp"
 
 namespace lvmd::controller {
@@ -85,7 +85,7 @@ Result<LogicalVolume> request_limits(ObjectStore& store, LogicalVolume object,
     if (limits == before) return object;
     const std::string& node = object.spec.node_name;
     RETURN_IF_ERROR(check_features(store.nodes().find(node).value_or(StorageNode{.name = node}),
-                                   std::array{feature::kIoLimits}));
+                                   std::array{kIoLimitsFeature}));
     auto requested = store.set_io_limits(object, to_string(limits));
     if (requested || requested.error().code != Code::kAborted) return requested;
     RETURN_IF_ERROR(waiter.check("its IO limits could not be changed"));

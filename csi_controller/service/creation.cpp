@@ -193,7 +193,8 @@ bool is_misplaced(ObjectStore& store, const VolumeRequest& request, const Logica
 // The controller reads no Secret, so only the names can show that no pod could open the copy. A
 // template, or another namespace, is how users give a copy its own Secret [C-KEEP-4].
 Status check_secret(ObjectStore& store, const VolumeRequest& request) {
-  if (!request.source || !request.parameters.encrypted || request.parameters.claim.empty())
+  if (!request.source || !request.parameters.attributes.is_encrypted() ||
+      request.parameters.claim.empty())
     return {};
   const auto name = store.read_secret_name(request.parameters.claim);
   if (!name) return name.error().code == Code::kNotFound ? Status{} : std::unexpected(name.error());

@@ -12,7 +12,7 @@
 #include "csi_controller/service/placement.hpp"
 #include "lib/api/names.hpp"
 #include "lib/api/persistent_volume_record.hpp"
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/reason.hpp"
 
 namespace lvmd::controller {
@@ -78,19 +78,16 @@ constexpr std::string_view kDeviceClass = "device-class";
 constexpr std::string_view kOptionClass = "lvcreate-option-class";
 constexpr std::string_view kMode = "snapshotMode";
 constexpr std::string_view kOnline = "online";
-constexpr std::string_view kEncrypted = "encrypted";
-constexpr std::string_view kMkfsClass = "mkfs-option-class";
-constexpr std::array kVolumeKeys{kDeviceClass,
-                                 kOptionClass,
-                                 kEncrypted,
-                                 kMkfsClass,
-                                 kIoLimitKinds[0].parameter,
-                                 kIoLimitKinds[1].parameter,
-                                 kIoLimitKinds[2].parameter,
-                                 kIoLimitKinds[3].parameter};
 // The reconciler reads the two storage keys directly from the VolumeSnapshotClass.
 constexpr std::array<std::string_view, 3> kSnapshotKeys{kMode, "snapshotStorageName",
                                                         "snapshotStorageNamespace"};
+
+std::vector<std::string_view> volume_keys() {
+  std::vector keys{kDeviceClass, kOptionClass};
+  for (const AttributeKind& kind : kAttributeKinds) keys.push_back(kind.parameter);
+  for (const IoLimitKind& kind : kIoLimitKinds) keys.push_back(kind.parameter);
+  return keys;
+}
 
 // Returns the key without its prefix, or nullopt if it has neither TopoLVM prefix.
 std::optional<std::string_view> own_part(std::string_view key) {
@@ -146,31 +143,32 @@ std::string claim_in(const ParameterMap& parameters) {
 }  // namespace
 
 Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters) {
-  ASSIGN_OR_RETURN(auto found, read(parameters, kVolumeKeys));
-  const std::string encrypted = value_or_empty(found, kEncrypted);
-  if (found.contains(kEncrypted) && encrypted != "true" && encrypted != "false")
-    return fail(Code::kInvalidArgument, "parameter {} is \"{}\": use \"true\" or \"false\"",
-                kEncrypted, encrypted)
-        .about("parameters", kEncrypted);
+  ASSIGN_OR_RETURN(auto found, read(parameters, volume_keys()));
+  VolumeAttributes attributes;
+  for (const AttributeKind& kind : kAttributeKinds) {
+    std::string& value = attributes.*kind.member;
+    value = value_or_empty(found, kind.parameter);
+    if (!kind.is_boolean() || !found.contains(kind.parameter)) continue;
+    if (value != "true" && value != "false")
+      return fail(Code::kInvalidArgument, "parameter {} is \"{}\": use \"true\" or \"false\"",
+                  kind.parameter, value)
+          .about("parameters", kind.parameter);
+    value = value == "true" ? kind.true_value : "";
+  }
   ASSIGN_OR_RETURN(const auto limits, with_parameters({}, found));
   return VolumeParameters{.device_class = value_or_empty(found, kDeviceClass),
                           .lvcreate_option_class = value_or_empty(found, kOptionClass),
                           .claim = claim_in(parameters),
-                          .encrypted = encrypted == "true",
-                          .mkfs_option_class = value_or_empty(found, kMkfsClass),
+                          .attributes = std::move(attributes),
                           .io_limits = limits};
 }
 
 std::vector<std::string_view> VolumeParameters::features() const {
-  std::vector<std::string_view> names;
-  if (encrypted) names.push_back(feature::kEncryption);
-  if (!io_limits.is_unlimited()) names.push_back(feature::kIoLimits);
-  if (!mkfs_option_class.empty()) names.push_back(feature::kMkfsOptions);
-  return names;
+  return features_of(attributes, !io_limits.is_unlimited());
 }
 
 std::int64_t VolumeParameters::overhead() const {
-  return encrypted ? std::int64_t{feature::kLuksHeaderBytes} : 0;
+  return attributes.is_encrypted() ? std::int64_t{kLuksHeaderBytes} : 0;
 }
 
 Result<IoLimits> modified(IoLimits limits, const ParameterMap& mutable_parameters) {
@@ -181,7 +179,7 @@ Result<IoLimits> modified(IoLimits limits, const ParameterMap& mutable_parameter
                   "write-bytes-per-second, read-iops or write-iops",
                   key)
           .about("mutable_parameters", key);
-  ASSIGN_OR_RETURN(const auto found, read(mutable_parameters, kVolumeKeys));
+  ASSIGN_OR_RETURN(const auto found, read(mutable_parameters, volume_keys()));
   return with_parameters(limits, found);
 }
 
@@ -287,14 +285,14 @@ Result<Quantity> size_for(const VolumeRequest& request) {
 }
 
 Status check_source(const VolumeRequest& request) {
-  if (const bool encrypted = request.parameters.encrypted;
-      request.source && request.source->spec.encryption.empty() == encrypted)
+  if (const bool encrypted = request.parameters.attributes.is_encrypted();
+      request.source && request.source->spec.attributes.is_encrypted() != encrypted)
     return fail(Code::kInvalidArgument,
                 "the source is {0}, but the StorageClass is {1}: a copy has the bytes of its "
                 "source, so use a StorageClass that is {0}",
                 encrypted ? "not encrypted" : "encrypted",
                 encrypted ? "encrypted" : "not encrypted")
-        .about("parameters", kEncrypted);
+        .about("parameters", "encrypted");
   RETURN_IF_ERROR(check_content(source_content(request), request.content));
   if (can_use_any_node(request)) return {};
   const std::string& requested = request.parameters.device_class;
@@ -310,19 +308,17 @@ Status check_source(const VolumeRequest& request) {
 
 NewObject desired_volume(const VolumeRequest& request, const std::string& node, Quantity size) {
   const std::string source = source_of(request);
-  NewObject object{
-      .key = request.key,
-      .spec = {.name = request.key.name,
-               .node_name = node,
-               .size = api::format_quantity(size),
-               .device_class = class_for(request),
-               .lvcreate_option_class = request.parameters.lvcreate_option_class,
-               .source = source,
-               .access_type = source.empty() ? std::string{} : std::string{kReadWrite}},
-      .annotations =
-          initial_annotations(request.content.empty() ? source_content(request) : request.content)};
-  if (request.parameters.encrypted) object.spec.encryption = feature::kLuks2;
-  object.spec.mkfs_option_class = request.parameters.mkfs_option_class;
+  NewObject object{.key = request.key,
+                   .spec = {.name = request.key.name,
+                            .node_name = node,
+                            .size = api::format_quantity(size),
+                            .device_class = class_for(request),
+                            .lvcreate_option_class = request.parameters.lvcreate_option_class,
+                            .source = source,
+                            .access_type = source.empty() ? std::string{} : std::string{kReadWrite},
+                            .attributes = request.parameters.attributes},
+                   .annotations = initial_annotations(
+                       request.content.empty() ? source_content(request) : request.content)};
   if (!request.parameters.io_limits.is_unlimited())
     object.spec.io_limits = to_string(request.parameters.io_limits);
   if (!request.parameters.claim.empty())
@@ -339,7 +335,7 @@ NewObject desired_snapshot(const SnapshotRequest& request) {
                             .device_class = source.spec.device_class,
                             .source = source.key.name,
                             .access_type = std::string{kReadOnly},
-                            .encryption = source.spec.encryption},
+                            .attributes = {.encryption = source.spec.attributes.encryption}},
                    .annotations = initial_annotations(
                        annotation_of(source, api::kContentAnnotation), record_of(source).secret)};
   object.annotations[kSourceVolumeAnnotation] = source.status.volume_id;
@@ -360,12 +356,15 @@ Status check_matches_request(const LogicalVolume& object, const VolumeRequest& r
     return differs(object.key, fmt::format("its lvcreate option class is {}, not {}",
                                            quoted(spec.lvcreate_option_class),
                                            quoted(request.parameters.lvcreate_option_class)));
-  if (spec.encryption.empty() == request.parameters.encrypted)
-    return differs(object.key, spec.encryption.empty() ? "it is not encrypted" : "it is encrypted");
-  if (spec.mkfs_option_class != request.parameters.mkfs_option_class)
-    return differs(object.key, fmt::format("its mkfs option class is {}, not {}",
-                                           quoted(spec.mkfs_option_class),
-                                           quoted(request.parameters.mkfs_option_class)));
+  for (const AttributeKind& kind : kAttributeKinds) {
+    const std::string actual = kind.text(spec.attributes);
+    const std::string requested = kind.text(request.parameters.attributes);
+    if (actual == requested) continue;
+    if (kind.is_boolean())
+      return differs(object.key, (actual == "true" ? "it is " : "it is not ") + kind.name(' '));
+    return differs(object.key, fmt::format("its {} is {}, not {}", kind.name(' '), quoted(actual),
+                                           quoted(requested)));
+  }
   if (const Quantity size = size_of(object); !request.range.contains(size))
     return differs(object.key,
                    fmt::format("its size {} is not in the range from {} to {} (0: no limit)",

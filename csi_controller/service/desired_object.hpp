@@ -49,8 +49,7 @@ struct VolumeParameters {
   std::string lvcreate_option_class{};
   // "NAMESPACE/NAME", or empty if the parameters name no valid claim [C-OBJ-7].
   std::string claim{};
-  bool encrypted = false;
-  std::string mkfs_option_class{};
+  VolumeAttributes attributes{};
   IoLimits io_limits{};
 
   // The features that the node must have [C-ATTR-2].

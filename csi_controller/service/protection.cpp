@@ -8,7 +8,7 @@
 #include "csi_controller/service/changes.hpp"
 #include "lib/api/backoff.hpp"
 #include "lib/api/names.hpp"
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/log.hpp"
 
 namespace lvmd::controller {
@@ -92,7 +92,7 @@ Result<api::LogicalVolume> import_persistent_volume(ObjectStore& store,
                    .spec = {.name = name, .node_name = volume.node, .size = "1Mi"},
                    .annotations = missing_annotations({}, volume),
                    .imported_id = volume.handle};
-  if (!volume.record.secret.empty()) wanted.spec.encryption = feature::kLuks2;
+  if (!volume.record.secret.empty()) wanted.spec.attributes.encryption = kLuks2;
   auto created = store.create(wanted);
   if (created || created.error().code != Code::kAlreadyExists) return created;
   ASSIGN_OR_RETURN(auto existing, store.read(name));

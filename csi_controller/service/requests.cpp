@@ -107,7 +107,7 @@ Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
   ASSIGN_OR_RETURN(const auto grown, expand_volume(store, object, size, limit));
   response.set_capacity_bytes(size_of(grown).value);
   response.set_node_expansion_required(!request.volume_capability().has_block() ||
-                                       !grown.spec.encryption.empty());
+                                       grown.spec.attributes.is_encrypted());
   return {};
 }
 

@@ -42,7 +42,7 @@ struct Capacity {
   std::map<std::string, std::uint64_t> classes{};
   // The size and the usage of the same classes, for the metrics.
   std::map<std::string, ClassSpace> space{};
-  // The optional features of volumes that lvmd has (lib/base/features.hpp).
+  // The optional features of volumes that lvmd has (lib/base/attributes.hpp).
   std::set<std::string> features{};
 
   friend bool operator==(const Capacity&, const Capacity&) = default;

@@ -17,6 +17,7 @@
 #include "lib/api/quantity.hpp"
 #include "lib/api/snapshot_class.hpp"
 #include "lib/api/transfer.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/error.hpp"
 
 namespace lvmd::inline api {
@@ -79,9 +80,7 @@ struct VolumeSpec {
   std::string access_type{};
   // Older objects name a volume group instead of a device class [R-OBJ-17].
   std::string vg_name{};
-  // "luks2" or empty [R-ATTR-1].
-  std::string encryption{};
-  std::string mkfs_option_class{};
+  VolumeAttributes attributes{};  // [R-ATTR-1]
   // As parse_io_limits() reads it. Empty means unlimited [R-ATTR-2].
   std::string io_limits{};
   // Only in the directory store.

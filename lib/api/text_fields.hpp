@@ -17,7 +17,7 @@ namespace lvmd::inline api {
 template <typename T, std::size_t kSize>
 using StringFields = std::array<std::pair<const char*, std::string T::*>, kSize>;
 
-inline constexpr StringFields<VolumeSpec, 10> kSpecStringFields{{
+inline constexpr StringFields<VolumeSpec, 8> kSpecStringFields{{
     // nodeName is read first, so that the object's node is known even if other fields are invalid.
     {"nodeName", &VolumeSpec::node_name},
     {"name", &VolumeSpec::name},
@@ -26,8 +26,6 @@ inline constexpr StringFields<VolumeSpec, 10> kSpecStringFields{{
     {"source", &VolumeSpec::source},
     {"accessType", &VolumeSpec::access_type},
     {"vgName", &VolumeSpec::vg_name},
-    {"encryption", &VolumeSpec::encryption},
-    {"mkfsOptionClass", &VolumeSpec::mkfs_option_class},
     {"ioLimits", &VolumeSpec::io_limits},
 }};
 

@@ -13,7 +13,7 @@ inline constexpr std::string_view kInvalidTag = "INVALID_TAG";
 inline constexpr std::string_view kTooManyTags = "TOO_MANY_TAGS";
 inline constexpr std::string_view kInvalidSize = "INVALID_SIZE";
 inline constexpr std::string_view kInvalidAccessType = "INVALID_ACCESS_TYPE";
-// lvmd.yaml has no such lvcreate or mkfs option class.
+// lvmd.yaml has no such option class.
 inline constexpr std::string_view kUnknownOptionClass = "UNKNOWN_OPTION_CLASS";
 inline constexpr std::string_view kUnknownDeviceClass = "UNKNOWN_DEVICE_CLASS";
 // A snapshot was requested in a device class without a thin pool.

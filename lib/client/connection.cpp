@@ -11,6 +11,8 @@
 #include "google/rpc/status.pb.h"
 #include "lib/api/backoff.hpp"
 #include "lib/api/reason.hpp"
+#include "lvmd.grpc.pb.h"
+#include "lvmd/v1/volume.grpc.pb.h"
 
 namespace lvmd::client {
 namespace {
@@ -124,6 +126,27 @@ void Connection::cancel_all() {
 bool Connection::is_cancelled() const {
   const std::lock_guard lock{mutex_};
   return cancelled_;
+}
+
+Result<Quantity> create_volume(Connection& lvmd, const NewVolume& wanted) {
+  const auto send = [&](const auto& stub, auto method, auto request) {
+    request.set_lvcreate_option_class(wanted.option_class);
+    request.set_size_bytes(wanted.size.value);
+    return lvmd.call(
+        *stub, method, request,
+        {{kOwnerKey, wanted.owner}, {kRestoreKey, wanted.restore}, {kClaimKey, wanted.claim}});
+  };
+  if (wanted.attributes == VolumeAttributes{}) {
+    ASSIGN_OR_RETURN(const auto created,
+                     send(lvmd.stub<proto::LVService>(), &proto::LVService::Stub::CreateLV,
+                          make_volume_request<proto::CreateLVRequest>(wanted.volume)));
+    return Quantity{created.volume().size_bytes()};
+  }
+  auto request = make_volume_request<v1::CreateVolumeRequest>(wanted.volume);
+  set_attributes(request, wanted.attributes);
+  ASSIGN_OR_RETURN(const auto created, send(lvmd.stub<v1::VolumeService>(),
+                                            &v1::VolumeService::Stub::CreateVolume, request));
+  return Quantity{created.size_bytes()};
 }
 
 }  // namespace lvmd::client

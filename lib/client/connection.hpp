@@ -20,7 +20,9 @@
 
 namespace lvmd::client {
 
-// Metadata of the calls that create volumes [P-XFER-25].
+// Metadata of the calls that create volumes [P-OWNER-2, P-TAG-10, P-XFER-25].
+inline constexpr const char* kOwnerKey = "lvmd-owner";
+inline constexpr const char* kClaimKey = "lvmd-claim";
 inline constexpr const char* kRestoreKey = "lvmd-restore";
 
 // Thread-safe. A failed call returns lvmd's code, message, reason and metadata. If the connection
@@ -111,5 +113,9 @@ template <typename Request>
   request.set_device_class(volume.device_class);
   return request;
 }
+
+// Returns the actual size. Without attributes it calls CreateLV, which every lvmd has. Otherwise it
+// calls CreateVolume, for which an older lvmd returns Unimplemented.
+[[nodiscard]] Result<Quantity> create_volume(Connection& lvmd, const NewVolume& wanted);
 
 }  // namespace lvmd::client

@@ -15,9 +15,6 @@
 namespace lvmd::client {
 namespace {
 
-// Metadata of the calls that create volumes [P-OWNER-2, P-XFER-25, P-TAG-10].
-constexpr const char* kOwnerKey = "lvmd-owner";
-constexpr const char* kClaimKey = "lvmd-claim";
 // A frozen file system must not occupy one of the caller's few threads for long.
 constexpr std::chrono::seconds kExpansionTimeout{10};
 
@@ -183,30 +180,10 @@ class LvmdClient final : public VolumeService {
     return inventory;
   }
 
-  Result<Quantity> create(const VolumeName& volume, const std::string& option_class, Quantity size,
-                          const std::string& owner, const std::string& restore,
-                          const std::string& claim, const VolumeFormat& format) override {
-    const Connection::Metadata metadata{
-        {kOwnerKey, owner}, {kRestoreKey, restore}, {kClaimKey, claim}};
-    if (format.encrypted || !format.mkfs_option_class.empty()) {
-      auto request = make_volume_request<v1::CreateVolumeRequest>(volume);
-      request.set_lvcreate_option_class(option_class);
-      request.set_size_bytes(size.value);
-      request.set_encrypted(format.encrypted);
-      request.set_mkfs_option_class(format.mkfs_option_class);
-      ASSIGN_OR_RETURN(
-          const auto created,
-          needing("encryption and mkfs options",
-                  lvmd_.call(*lvmd_.stub<v1::VolumeService>(),
-                             &v1::VolumeService::Stub::CreateVolume, request, metadata)));
-      return Quantity{created.size_bytes()};
-    }
-    auto request = make_volume_request<proto::CreateLVRequest>(volume);
-    request.set_lvcreate_option_class(option_class);
-    request.set_size_bytes(size.value);
-    ASSIGN_OR_RETURN(const auto created,
-                     lvmd_.call(*volumes_, &Volumes::CreateLV, request, metadata));
-    return Quantity{created.volume().size_bytes()};
+  Result<Quantity> create(const NewVolume& wanted) override {
+    auto created = create_volume(lvmd_, wanted);
+    if (wanted.attributes == VolumeAttributes{}) return created;
+    return needing("encryption and mkfs options", std::move(created));
   }
 
   Result<Quantity> create_snapshot(const VolumeName& volume, const std::string& source,

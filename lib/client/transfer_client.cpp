@@ -2,7 +2,7 @@
 #include <optional>
 #include <utility>
 
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/client/connection.hpp"
 #include "lib/client/lvmd_client.hpp"
 #include "lvmd/v1/transfer.grpc.pb.h"
@@ -68,11 +68,10 @@ Transfer transfer_from(const v1::Transfer& proto) {
   if (proto.has_start_time()) transfer.start_time = time_from(proto.start_time());
   if (proto.has_completion_time()) transfer.completion_time = time_from(proto.completion_time());
   for (const v1::Backup& backup : proto.backups())
-    transfer.backup = {
-        .snapshot_id = backup.snapshot_id(),
-        .size_bytes = static_cast<std::int64_t>(
-            backup.size_bytes() - (backup.encrypted() ? feature::kLuksHeaderBytes : 0)),
-        .is_encrypted = backup.encrypted()};
+    transfer.backup = {.snapshot_id = backup.snapshot_id(),
+                       .size_bytes = static_cast<std::int64_t>(
+                           backup.size_bytes() - (backup.encrypted() ? kLuksHeaderBytes : 0)),
+                       .is_encrypted = backup.encrypted()};
   return transfer;
 }
 

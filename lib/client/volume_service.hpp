@@ -9,6 +9,7 @@
 
 #include "lib/api/inventory.hpp"
 #include "lib/api/quantity.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/result.hpp"
 
 namespace lvmd::client {
@@ -19,10 +20,19 @@ struct VolumeName {
   std::string device_class;
 };
 
-// The optional properties of a new volume (protos/lvmd/v1/volume.proto).
-struct VolumeFormat {
-  bool encrypted = false;
-  std::string mkfs_option_class{};
+// The members after `size` may be empty. TopoLVM's lvmd ignores `owner`, `restore` and `claim`.
+struct NewVolume {
+  VolumeName volume;
+  Quantity size;
+  // The name of an lvcreate option class.
+  std::string option_class{};
+  // Identifies the caller in an LVM tag of the volume.
+  std::string owner{};
+  // The ID of a restore that must fill the volume before a pod can use it.
+  std::string restore{};
+  // "NAMESPACE/NAME", for the claim tag.
+  std::string claim{};
+  VolumeAttributes attributes{};
 };
 
 // A usable device class and its volume group.
@@ -56,17 +66,9 @@ class VolumeService {
   // All volumes of all usable classes.
   [[nodiscard]] virtual Result<Inventory> inventory() = 0;
 
-  // Returns the actual size. `option_class` names an lvcreate option class. `owner` identifies the
-  // caller in an LVM tag of the new volume. `restore` is the ID of a restore that must fill the
-  // volume before a pod can use it. `claim` is "NAMESPACE/NAME" for the claim tag. All four may be
-  // empty. TopoLVM's lvmd ignores the last three. Returns FailedPrecondition, and creates nothing,
-  // if lvmd is too old for `format`.
-  [[nodiscard]] virtual Result<Quantity> create(const VolumeName& volume,
-                                                const std::string& option_class, Quantity size,
-                                                const std::string& owner,
-                                                const std::string& restore,
-                                                const std::string& claim = {},
-                                                const VolumeFormat& format = {}) = 0;
+  // Returns the actual size. Returns FailedPrecondition, and creates nothing, if lvmd is too old
+  // for the attributes.
+  [[nodiscard]] virtual Result<Quantity> create(const NewVolume& wanted) = 0;
 
   // Like create(), for a snapshot of the volume `source`. `access_type` is "ro" or "rw".
   [[nodiscard]] virtual Result<Quantity> create_snapshot(const VolumeName& volume,

@@ -89,6 +89,8 @@ std::string quantity_member(const json& object, const char* name) {
 VolumeSpec spec_from(const json& object) {
   VolumeSpec spec{.size = quantity_member(object, "size")};
   read_string_fields(object, kSpecStringFields, spec);
+  for (const AttributeKind& kind : kAttributeKinds)
+    spec.attributes.*kind.member = string_member(object, kind.field);
   return spec;
 }
 

@@ -69,7 +69,7 @@ std::string IoMax::problem_of(const model::LogicalVolume& lv) const {
   const IoLimits limits = model::io_limits_of(lv);
   if (limits.is_unlimited() || !lv.is_active() || has(*lv.device, limits)) return {};
   // The limits of an open encrypted volume are on its mapping, which holds the LV.
-  if (model::format_of(lv.tags).encrypted) {
+  if (model::attributes_of(lv.tags).is_encrypted()) {
     const dev_t mapping = holder_or_self(makedev(lv.device->major, lv.device->minor));
     if (has({.major = major(mapping), .minor = minor(mapping)}, limits)) return {};
   }

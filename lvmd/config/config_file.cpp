@@ -269,14 +269,12 @@ Config read_config(const YAML::Node& document, Findings& findings) {
   config.strict = root.boolean("strict").value_or(false);
   read_socket(root, config);
   read_metrics_address(root, config);
-  config.catalog.device_classes = read_device_classes(root);
-  config.catalog.option_classes = read_option_classes(root);
+  config.catalog = read_catalog(root);
   read_command_prefix(root, config);
   if (auto roots = read_roots(root, "mount-roots"); !roots.empty())
     config.mount_roots = std::move(roots);
   config.transfers = read_transfers(root);
   config.csi = read_csi(root);
-  config.catalog.mkfs_option_classes = read_mkfs_option_classes(root);
   config.catalog.io_cgroups = read_io_cgroups(root, config.csi.has_value());
   root.report_unknown_keys();
   return config;

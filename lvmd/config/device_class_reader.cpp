@@ -40,8 +40,6 @@ std::string read_option_class_name(Mapping& mapping) {
   return *name;
 }
 
-}  // namespace
-
 std::vector<model::MkfsOptionClass> read_mkfs_option_classes(Mapping& root) {
   std::vector<model::MkfsOptionClass> classes;
   auto items = root.mappings("mkfs-option-classes");
@@ -86,8 +84,6 @@ std::vector<model::OptionClass> read_option_classes(Mapping& root) {
   }
   return classes;
 }
-
-namespace {
 
 using model::DeviceClass;
 
@@ -311,8 +307,6 @@ void check_unique(const Mapping& mapping, const DeviceClass& device_class,
                               device_class.volume_group, pool_name(device_class), earlier.name));
 }
 
-}  // namespace
-
 std::vector<DeviceClass> read_device_classes(Mapping& root) {
   std::vector<DeviceClass> classes;
   auto items = root.mappings("device-classes");
@@ -328,6 +322,14 @@ std::vector<DeviceClass> read_device_classes(Mapping& root) {
     classes.push_back(std::move(device_class));
   }
   return classes;
+}
+
+}  // namespace
+
+model::ClassCatalog read_catalog(Mapping& root) {
+  return {.device_classes = read_device_classes(root),
+          .option_classes = read_option_classes(root),
+          .mkfs_option_classes = read_mkfs_option_classes(root)};
 }
 
 }  // namespace lvmd::config

@@ -25,8 +25,8 @@ namespace lvmd::ipc {
 // Rejects an incremental update with InvalidArgument. Use StateReader for those.
 [[nodiscard]] Result<model::VgState> from_proto(const internal::VgState& from);
 
-[[nodiscard]] model::MkfsOptionClass from_proto(const internal::MkfsOptionClass& from);
-// Replaces the options of `named` with those of the configured class of its name, or with none.
-void resolve(internal::MkfsOptionClass& named, std::span<const model::MkfsOptionClass> classes);
+// Parses the attribute_tags of a message, and ignores other tags.
+[[nodiscard]] VolumeAttributes attributes_from(
+    const google::protobuf::RepeatedPtrField<std::string>& tags);
 
 }  // namespace lvmd::ipc

@@ -5,6 +5,7 @@
 
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/model/erasure.hpp"
+#include "lvmd/model/ownership.hpp"
 
 namespace lvmd::ipc {
 namespace {
@@ -141,8 +142,12 @@ Result<model::ClassCatalog> from_proto(const internal::ClassCatalog& catalog) {
     ASSIGN_OR_RETURN(auto device_class, device_class_from(from));
     to.device_classes.push_back(std::move(device_class));
   }
-  for (const internal::MkfsOptionClass& from : catalog.mkfs_option_classes())
-    to.mkfs_option_classes.push_back(from_proto(from));
+  for (const internal::MkfsOptionClass& from : catalog.mkfs_option_classes()) {
+    model::MkfsOptionClass& named = to.mkfs_option_classes.emplace_back();
+    named.name = from.name();
+    for (const internal::OptionClass& item : from.file_systems())
+      named.options[item.name()].assign(item.options().begin(), item.options().end());
+  }
   to.io_cgroups.assign(catalog.io_cgroups().begin(), catalog.io_cgroups().end());
   for (const internal::OptionClass& from : catalog.option_classes())
     to.option_classes.push_back(
@@ -150,17 +155,8 @@ Result<model::ClassCatalog> from_proto(const internal::ClassCatalog& catalog) {
   return to;
 }
 
-model::MkfsOptionClass from_proto(const internal::MkfsOptionClass& from) {
-  model::MkfsOptionClass to{.name = from.name(), .options = {}};
-  for (const internal::OptionClass& item : from.file_systems())
-    to.options[item.name()].assign(item.options().begin(), item.options().end());
-  return to;
-}
-
-void resolve(internal::MkfsOptionClass& named, std::span<const model::MkfsOptionClass> classes) {
-  named.clear_file_systems();
-  const auto found = std::ranges::find(classes, named.name(), &model::MkfsOptionClass::name);
-  if (found != classes.end()) fill(named, *found);
+VolumeAttributes attributes_from(const google::protobuf::RepeatedPtrField<std::string>& tags) {
+  return model::attributes_of(std::vector<std::string>{tags.begin(), tags.end()});
 }
 
 }  // namespace lvmd::ipc

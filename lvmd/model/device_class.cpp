@@ -16,9 +16,12 @@ const OptionClass* ClassCatalog::find_option_class(std::string_view name) const 
   return found == option_classes.end() ? nullptr : &*found;
 }
 
-Result<std::vector<std::string>> MkfsOptionClass::arguments(const std::string& type) const {
+Result<std::vector<std::string>> ClassCatalog::mkfs_arguments(const VolumeAttributes& attributes,
+                                                              const std::string& type) const {
+  const std::string& name = attributes.mkfs_option_class;
   if (name.empty()) return std::vector<std::string>{};
-  if (const auto found = options.find(type); found != options.end()) return found->second;
+  for (const MkfsOptionClass& named : mkfs_option_classes)
+    if (named.name == name && named.options.contains(type)) return named.options.at(type);
   return fail(Code::kFailedPrecondition,
               "the volume has the mkfs option class \"{}\", for which lvmd.yaml has no {} options: "
               "add them to mkfs-option-classes, and reload lvmd",

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/attributes.hpp"
 #include "lib/base/result.hpp"
 #include "lvmd/model/units.hpp"
 
@@ -84,10 +85,6 @@ struct MkfsOptionClass {
   // By the name of the file system.
   std::map<std::string, std::vector<std::string>> options;
 
-  // Returns the arguments for `type`, which are none if `name` is empty. Returns FailedPrecondition
-  // if the class has no entry for it.
-  [[nodiscard]] Result<std::vector<std::string>> arguments(const std::string& type) const;
-
   friend bool operator==(const MkfsOptionClass&, const MkfsOptionClass&) = default;
 };
 
@@ -101,6 +98,11 @@ struct ClassCatalog {
   // Both return null if the class does not exist. An empty name selects the default device class.
   [[nodiscard]] const DeviceClass* find_device_class(std::string_view name) const;
   [[nodiscard]] const OptionClass* find_option_class(std::string_view name) const;
+
+  // Returns the arguments for a volume's new file system, which are none if the volume names no
+  // class. Returns FailedPrecondition if the class does not exist or has no entry for `type`.
+  [[nodiscard]] Result<std::vector<std::string>> mkfs_arguments(const VolumeAttributes& attributes,
+                                                                const std::string& type) const;
 
   friend bool operator==(const ClassCatalog&, const ClassCatalog&) = default;
 };

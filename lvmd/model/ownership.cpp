@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <iterator>
 
-#include "lib/base/features.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
@@ -16,21 +15,15 @@
 namespace lvmd::model {
 namespace {
 
-constexpr std::string_view kClass = "class=";
-constexpr std::string_view kSize = "size=";
-constexpr std::string_view kOption = "opt=";
-constexpr std::string_view kSource = "src=";
-constexpr std::string_view kAccess = "access=";
-constexpr std::string_view kRestore = "restore=";
-constexpr std::string_view kRestored = "restored=";
-constexpr std::string_view kOwner = "owner=";
-constexpr std::string_view kClaim = "claim=";
-constexpr std::string_view kPersistentVolume = "pv=";
-constexpr std::string_view kMode = "mode=";
-constexpr std::string_view kFileSystem = "fs=";
-constexpr std::string_view kEncryption = "encryption=";
-constexpr std::string_view kMkfs = "mkfs=";
-constexpr std::string_view kIo = "io=";
+constexpr std::string_view kClass = "class";
+constexpr std::string_view kSize = "size";
+constexpr std::string_view kOption = "opt";
+constexpr std::string_view kSource = "src";
+constexpr std::string_view kAccess = "access";
+constexpr std::string_view kRestore = "restore";
+constexpr std::string_view kRestored = "restored";
+constexpr std::string_view kClaim = "claim";
+constexpr std::string_view kPersistentVolume = "pv";
 // LVM does not permit a comma in a tag.
 constexpr char kIoSeparator = '/';
 constexpr std::array<std::string_view, 5> kIdentity{kClass, kSize, kOption, kSource, kAccess};
@@ -38,12 +31,13 @@ constexpr std::size_t kMaxKey = 32;
 
 std::optional<std::string_view> find_value(std::span<const std::string> tags,
                                            std::string_view key) {
-  for (const std::string_view tag : tags) {
-    if (!is_private_tag(tag)) continue;
-    const std::string_view rest = tag.substr(kPrivateTagPrefix.size());
-    if (rest.starts_with(key)) return rest.substr(key.size());
-  }
+  for (const std::string_view tag : tags)
+    if (private_key(tag) == key) return tag.substr(tag.find('=') + 1);
   return std::nullopt;
+}
+
+std::string private_tag(std::string_view key, std::string_view value) {
+  return fmt::format("{}{}={}", kPrivateTagPrefix, key, value);
 }
 
 }  // namespace
@@ -53,7 +47,7 @@ bool is_private_tag(std::string_view tag) { return tag.starts_with(kPrivateTagPr
 std::vector<std::string> to_tags(const Ownership& ownership) {
   std::vector<std::string> tags;
   const auto add = [&tags](std::string_view key, std::string_view value) {
-    if (!value.empty()) tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, key, value));
+    if (!value.empty()) tags.push_back(private_tag(key, value));
   };
   add(kClass, ownership.device_class);
   add(kSize, fmt::format("{}", ownership.size.value));
@@ -90,20 +84,16 @@ Status check_mutable_tag(std::string_view tag) {
       tag.size() <= kPrivateTagPrefix.size() + key.size() + 1)
     return fail(Code::kInvalidArgument, "tag \"{}\" is not of the form {}KEY=VALUE", tag,
                 kPrivateTagPrefix);
-  const std::string_view rest = tag.substr(kPrivateTagPrefix.size());
-  if (std::ranges::any_of(kIdentity, [&](auto identity) { return rest.starts_with(identity); }))
+  if (std::ranges::count(kIdentity, key) != 0 ||
+      std::ranges::count(kAttributeKinds, key, &AttributeKind::tag_key) != 0)
     return fail(Code::kInvalidArgument,
                 "tag \"{}\" records how the volume was created and cannot change", tag);
   return check_lvm_tag("tag", tag);
 }
 
-std::string restore_begun_tag(std::string_view id) {
-  return fmt::format("{}{}{}", kPrivateTagPrefix, kRestore, id);
-}
+std::string restore_begun_tag(std::string_view id) { return private_tag(kRestore, id); }
 
-std::string restore_completed_tag(std::string_view id) {
-  return fmt::format("{}{}{}", kPrivateTagPrefix, kRestored, id);
-}
+std::string restore_completed_tag(std::string_view id) { return private_tag(kRestored, id); }
 
 std::optional<std::string_view> restore_begun(std::span<const std::string> tags) {
   return find_value(tags, kRestore);
@@ -113,24 +103,20 @@ std::optional<std::string_view> restore_completed(std::span<const std::string> t
   return find_value(tags, kRestored);
 }
 
-std::string owner_tag(std::string_view owner) {
-  return fmt::format("{}{}{}", kPrivateTagPrefix, kOwner, owner);
-}
+std::string owner_tag(std::string_view owner) { return private_tag(kOwnerKey, owner); }
 
 std::optional<std::string_view> owner_of(std::span<const std::string> tags) {
-  return find_value(tags, kOwner);
+  return find_value(tags, kOwnerKey);
 }
 
-std::string claim_tag(std::string_view claim) {
-  return fmt::format("{}{}{}", kPrivateTagPrefix, kClaim, claim);
-}
+std::string claim_tag(std::string_view claim) { return private_tag(kClaim, claim); }
 
 std::optional<std::string_view> claim_of(std::span<const std::string> tags) {
   return find_value(tags, kClaim);
 }
 
 std::string persistent_volume_tag(std::string_view record) {
-  return fmt::format("{}{}{}", kPrivateTagPrefix, kPersistentVolume, record);
+  return private_tag(kPersistentVolume, record);
 }
 
 std::optional<std::string_view> persistent_volume_of(std::span<const std::string> tags) {
@@ -140,16 +126,14 @@ std::optional<std::string_view> persistent_volume_of(std::span<const std::string
 std::vector<std::string> content_tags(const ContentRecord& content) {
   std::vector<std::string> tags;
   if (content.mode != VolumeMode::kFilesystem)
-    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kMode,
-                               content.mode == VolumeMode::kBlock ? "block" : "unknown"));
-  if (!content.fs_type.empty())
-    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kFileSystem, content.fs_type));
+    tags.push_back(private_tag(kModeKey, content.mode == VolumeMode::kBlock ? "block" : "unknown"));
+  if (!content.fs_type.empty()) tags.push_back(private_tag(kFileSystemKey, content.fs_type));
   return tags;
 }
 
 ContentRecord content_of(const LogicalVolume& lv) {
-  ContentRecord content{.fs_type = std::string{find_value(lv.tags, kFileSystem).value_or("")}};
-  const auto mode = find_value(lv.tags, kMode);
+  ContentRecord content{.fs_type = std::string{find_value(lv.tags, kFileSystemKey).value_or("")}};
+  const auto mode = find_value(lv.tags, kModeKey);
   // TopoLVM, and an administrator who takes a snapshot, set no tags.
   const bool is_csi = is_object_uid(lv.name) || is_object_uid(lv.origin);
   if (mode == "block")
@@ -159,22 +143,24 @@ ContentRecord content_of(const LogicalVolume& lv) {
   return content;
 }
 
-std::vector<std::string> format_tags(const Format& format) {
+std::vector<std::string> attribute_tags(const VolumeAttributes& attributes) {
   std::vector<std::string> tags;
-  if (format.encrypted)
-    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kEncryption, feature::kLuks2));
-  if (!format.mkfs_option_class.empty())
-    tags.push_back(fmt::format("{}{}{}", kPrivateTagPrefix, kMkfs, format.mkfs_option_class));
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (const std::string& value = attributes.*kind.member; !value.empty())
+      tags.push_back(private_tag(kind.tag_key, value));
   return tags;
 }
 
-Format format_of(std::span<const std::string> tags) {
-  return {.encrypted = find_value(tags, kEncryption).has_value(),
-          .mkfs_option_class = std::string{find_value(tags, kMkfs).value_or("")}};
+VolumeAttributes attributes_of(std::span<const std::string> tags) {
+  VolumeAttributes attributes;
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (const auto value = find_value(tags, kind.tag_key))
+      attributes.*kind.member = kind.is_boolean() ? kind.true_value : *value;
+  return attributes;
 }
 
 Bytes header_size(std::span<const std::string> tags) {
-  return {find_value(tags, kEncryption) ? feature::kLuksHeaderBytes : 0};
+  return {attributes_of(tags).is_encrypted() ? kLuksHeaderBytes : 0};
 }
 
 Bytes usable_size(const LogicalVolume& lv) {
@@ -182,13 +168,13 @@ Bytes usable_size(const LogicalVolume& lv) {
 }
 
 std::string io_limits_tag(const IoLimits& limits) {
-  return fmt::format("{}{}{}", kPrivateTagPrefix, kIo, to_string(limits, kIoSeparator));
+  return private_tag(kIoLimitsKey, to_string(limits, kIoSeparator));
 }
 
 IoLimits io_limits_of(const LogicalVolume& lv) {
   // The erasures of a group run one after the other, so a limit would delay all of them.
   if (erasure_of(lv)) return {};
-  return parse_io_limits("tag", find_value(lv.tags, kIo).value_or(""), kIoSeparator)
+  return parse_io_limits("tag", find_value(lv.tags, kIoLimitsKey).value_or(""), kIoSeparator)
       .value_or(IoLimits{});
 }
 

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/attributes.hpp"
 #include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 #include "lvmd/model/logical_volume.hpp"
@@ -48,7 +49,8 @@ struct Ownership {
 [[nodiscard]] std::string_view private_key(std::string_view tag);
 
 // Returns InvalidArgument unless `tag` is a valid mutable tag [P-TAG-6]. It must be a valid LVM tag
-// with a key of 1 to 32 lower-case letters and a value, and must not be a tag of to_tags().
+// with a key of 1 to 32 lower-case letters and a value, and must not be a tag of to_tags() or
+// attribute_tags().
 [[nodiscard]] Status check_mutable_tag(std::string_view tag);
 
 // The mutable tags that record that the restore `id` has begun or has completed [P-TAG-7].
@@ -104,16 +106,10 @@ inline constexpr std::string_view kFileSystemKey = "fs";
 [[nodiscard]] std::vector<std::string> content_tags(const ContentRecord& content);
 [[nodiscard]] ContentRecord content_of(const LogicalVolume& lv);
 
-// The properties that a client chooses when it creates a volume [P-CRYPT-1, P-MKFS-2].
-struct Format {
-  bool encrypted = false;
-  std::string mkfs_option_class{};
-};
-
-// Convert to and from the tags encryption= and mkfs=. Any value of encryption= counts, so that a
-// format of a newer lvmd is never taken for a plain volume.
-[[nodiscard]] std::vector<std::string> format_tags(const Format& format);
-[[nodiscard]] Format format_of(std::span<const std::string> tags);
+// Convert to and from the tags of kAttributeKinds. Any value of a boolean attribute's tag counts,
+// so that the encryption of a newer lvmd is never taken for a plain volume.
+[[nodiscard]] std::vector<std::string> attribute_tags(const VolumeAttributes& attributes);
+[[nodiscard]] VolumeAttributes attributes_of(std::span<const std::string> tags);
 
 // The part of an LV with these tags that its encryption header occupies; 0 for a plain volume.
 [[nodiscard]] Bytes header_size(std::span<const std::string> tags);

@@ -56,7 +56,8 @@ Status check_option_class(const ClassCatalog& catalog, const std::string& name) 
       .about("lvcreate_option_class", name);
 }
 
-Status check_mkfs_option_class(const ClassCatalog& catalog, const std::string& name) {
+Status check_attributes(const ClassCatalog& catalog, const VolumeAttributes& attributes) {
+  const std::string& name = attributes.mkfs_option_class;
   if (name.empty() ||
       std::ranges::count(catalog.mkfs_option_classes, name, &MkfsOptionClass::name) != 0)
     return {};

@@ -18,8 +18,9 @@ namespace lvmd::model {
 [[nodiscard]] Result<std::vector<std::string>> distinct_tags(const std::vector<std::string>& tags);
 // `name` must be empty or name a configured lvcreate option class [P-CLASS-6].
 [[nodiscard]] Status check_option_class(const ClassCatalog& catalog, const std::string& name);
-// `name` must be empty or name a configured mkfs option class [P-MKFS-2].
-[[nodiscard]] Status check_mkfs_option_class(const ClassCatalog& catalog, const std::string& name);
+// An attribute that names a class must name a configured one [P-MKFS-2].
+[[nodiscard]] Status check_attributes(const ClassCatalog& catalog,
+                                      const VolumeAttributes& attributes);
 
 // The access type of a snapshot must be "ro" or "rw" [P-SNAP-2].
 [[nodiscard]] Status check_access_type(const std::string& access_type);

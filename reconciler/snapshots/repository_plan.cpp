@@ -49,11 +49,11 @@ Step plan_backup_lookup(const LogicalVolume& desired, const SnapshotObserved& ob
                                         "neither node {} nor the repository {} has the snapshot {}",
                                         desired.spec.node_name, now.repository, desired.volume_id())
                                  .because(reason::kVolumeNotFound)};
-  if (found->is_encrypted == desired.spec.encryption.empty())
+  if (found->is_encrypted != desired.spec.attributes.is_encrypted())
     return UnmetPrecondition{make_error(Code::kFailedPrecondition,
                                         "backup {} is {}encrypted, but spec.encryption is \"{}\"",
                                         desired.volume_id(), found->is_encrypted ? "" : "not ",
-                                        desired.spec.encryption)
+                                        desired.spec.attributes.encryption)
                                  .because(reconciler_reason::kForeignVolumeId)};
   SnapshotStatus stored = pending_backup(desired, now.storage);
   stored.phase = SnapshotPhase::kSucceeded;

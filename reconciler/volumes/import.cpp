@@ -25,9 +25,9 @@ std::string contradiction(const LogicalVolume& object, const ListedVolume& volum
   if (!is_importable(volume)) return "it belongs to the host or to a directory of manifests";
   if (!volume.details) return {};
   const VolumeDetails& details = *volume.details;
-  if (details.is_encrypted == object.spec.encryption.empty())
+  if (details.is_encrypted != object.spec.attributes.is_encrypted())
     return fmt::format("it is {}encrypted and spec.encryption is \"{}\"",
-                       details.is_encrypted ? "" : "not ", object.spec.encryption);
+                       details.is_encrypted ? "" : "not ", object.spec.attributes.encryption);
   // TopoLVM's snapshots are writable LVs.
   if (is_snapshot(object) ? !details.is_read_only && !details.claim.empty() : details.is_read_only)
     return fmt::format("it is {} and spec.accessType is \"{}\"",

@@ -60,11 +60,11 @@ std::optional<Error> check_source(const LogicalVolume& desired, const Source& so
                       "of its source",
                       name, source.node_name, node)
         .because(reconciler_reason::kSourceOnOtherNode);
-  if (source.encryption != desired.spec.encryption)
+  if (source.encryption != desired.spec.attributes.encryption)
     return make_error(Code::kInvalidArgument,
                       "spec.encryption is \"{}\", but \"{}\" in spec.source \"{}\": a copy is "
                       "encrypted if, and only if, its source is",
-                      desired.spec.encryption, source.encryption, name)
+                      desired.spec.attributes.encryption, source.encryption, name)
         .because(reconciler_reason::kInvalidSource);
   if (source.volume_id.empty())
     return make_error(Code::kUnavailable, "spec.source \"{}\" has no volume yet", name)

@@ -4,7 +4,7 @@
 
 #include "lib/api/names.hpp"
 #include "lib/api/reason.hpp"
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lib/base/io_limits.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/import.hpp"
@@ -30,9 +30,11 @@ std::optional<Error> check_volume_id(const LogicalVolume& desired) {
 }
 
 Status check_attributes(const VolumeSpec& spec) {
-  if (!spec.encryption.empty() && spec.encryption != feature::kLuks2)
-    return fail(Code::kInvalidArgument, "spec.encryption \"{}\" must be {} or empty",
-                spec.encryption, feature::kLuks2);
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (const std::string& value = spec.attributes.*kind.member;
+        kind.is_boolean() && !value.empty() && value != kind.true_value)
+      return fail(Code::kInvalidArgument, "spec.{} \"{}\" must be {} or empty", kind.field, value,
+                  kind.true_value);
   RETURN_IF_ERROR(parse_io_limits("spec.ioLimits", spec.io_limits));
   return {};
 }

@@ -110,7 +110,7 @@ Status VolumeController::run(const FindSource& /*step*/) {
                                     .node_name = found->spec.node_name,
                                     .volume_id = found->status.volume_id,
                                     .size = found->status.current_size,
-                                    .encryption = found->spec.encryption,
+                                    .encryption = found->spec.attributes.encryption,
                                     .backup_id = found->volume_id(),
                                     .spec_name = found->spec.name,
                                     .is_snapshot = may_have_snapshot_class(*found),
@@ -136,10 +136,13 @@ Status VolumeController::after_create(const Result<Quantity>& size) {
 
 template <>
 Status VolumeController::run(const Create& step) {
-  return after_create(service_.create(name(), object().spec.lvcreate_option_class, step.size,
-                                      store_.owner(), step.restore, annotated_claim(object()),
-                                      {.encrypted = !object().spec.encryption.empty(),
-                                       .mkfs_option_class = object().spec.mkfs_option_class}));
+  return after_create(service_.create({.volume = name(),
+                                       .size = step.size,
+                                       .option_class = object().spec.lvcreate_option_class,
+                                       .owner = store_.owner(),
+                                       .restore = step.restore,
+                                       .claim = annotated_claim(object()),
+                                       .attributes = object().spec.attributes}));
 }
 
 template <>

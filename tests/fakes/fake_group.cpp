@@ -80,9 +80,9 @@ Status compare_untagged(const LogicalVolume& lv, const model::DeviceClass& devic
 
 template <typename Request>
 std::vector<std::string> tags_of(const Request& request, const Spec& spec) {
-  std::vector<std::string> tags{request.tags().begin(), request.tags().end()};
+  std::vector<std::string> tags{request.caller_tags().begin(), request.caller_tags().end()};
   std::ranges::move(model::to_tags(spec.ownership), std::back_inserter(tags));
-  tags.insert(tags.end(), request.marks().begin(), request.marks().end());
+  tags.insert(tags.end(), request.mutable_tags().begin(), request.mutable_tags().end());
   return tags;
 }
 
@@ -203,7 +203,7 @@ Result<std::optional<LogicalVolume>> FakeGroup::create(const internal::CreateVol
                                 .option_class = request.option_class(),
                                 .source = {},
                                 .access_type = {}},
-                  .tags = {request.tags().begin(), request.tags().end()}};
+                  .tags = {request.caller_tags().begin(), request.caller_tags().end()}};
   if (const LogicalVolume* const present = find(request.name())) {
     if (const auto same = compare(*present, target, spec); !same)
       return std::unexpected(same.error());
@@ -237,7 +237,7 @@ Result<std::optional<LogicalVolume>> FakeGroup::snapshot(const internal::CreateS
                           .option_class = {},
                           .source = request.source(),
                           .access_type = request.access_type()},
-            .tags = {request.tags().begin(), request.tags().end()},
+            .tags = {request.caller_tags().begin(), request.caller_tags().end()},
             .any_size = request.size_bytes() == 0};
   if (const LogicalVolume* const present = find(request.name())) {
     if (const auto same = compare(*present, target, spec); !same)

@@ -42,6 +42,10 @@ def read(root: Path = ROOT) -> set[str]:
                 found |= set(metrics(text, program))
             if file.parent == Path("lvmd/config"):
                 found |= {f"lvmd.yaml {key}" for key in _YAML_KEY.findall(text)}
+    attributes = root / "lib/base/attributes.hpp"
+    if attributes.exists():
+        found |= {f"flag lvmctl --{name}" for name in re.findall(
+            r'\.parameter = "(.*)"', attributes.read_text(encoding="utf-8"))}
     return found
 
 

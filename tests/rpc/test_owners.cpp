@@ -66,8 +66,7 @@ TEST_CASE("an owner is set, replaced and cleared, and each call can be repeated 
 
 TEST_CASE("a volume is created with its owner in one command [P-OWNER-2]", "[rpc]") {
   Stage stage;
-  REQUIRE(
-      stage.service->create({.name = "one", .device_class = "thin"}, "", {kExtent}, kOwner, ""));
+  REQUIRE(stage.service->create({.volume = {"one", "thin"}, .size = {kExtent}, .owner = kOwner}));
   CHECK(stage.listed().owner() == kOwner);
   REQUIRE(stage.service->create_snapshot({.name = "two", .device_class = "thin"}, "one", "ro",
                                          {kExtent}, kOwner));
@@ -81,9 +80,9 @@ TEST_CASE("the owner does not count for whether a request is identical [P-OWNER-
           "[rpc]") {
   Stage stage;
   const client::VolumeName one{.name = "one", .device_class = "thick"};
-  REQUIRE(stage.service->create(one, "", {kExtent}, kOwner, ""));
-  CHECK(stage.service->create(one, "", {kExtent}, "", ""));
-  CHECK(stage.service->create(one, "", {kExtent}, "kube/other", ""));
+  REQUIRE(stage.service->create({.volume = one, .size = {kExtent}, .owner = kOwner}));
+  CHECK(stage.service->create({.volume = one, .size = {kExtent}}));
+  CHECK(stage.service->create({.volume = one, .size = {kExtent}, .owner = "kube/other"}));
   CHECK(stage.listed().owner() == kOwner);
 }
 
@@ -98,8 +97,8 @@ TEST_CASE("an invalid owner, and a volume that does not exist, are refused [P-OW
     CHECK(refused.code == Code::kInvalidArgument);
     CHECK(refused.reason == reason::kInvalidTag);
   }
-  const auto made = stage.service->create({.name = "two", .device_class = "thick"}, "", {kExtent},
-                                          "two words", "");
+  const auto made =
+      stage.service->create({.volume = {"two", "thick"}, .size = {kExtent}, .owner = "two words"});
   REQUIRE_FALSE(made);
   CHECK(made.error().code == Code::kInvalidArgument);
   CHECK(made.error().message.contains("lvmd-owner"));
@@ -112,7 +111,8 @@ TEST_CASE("an invalid owner, and a volume that does not exist, are refused [P-OW
 TEST_CASE("the claim and the PersistentVolume are replaced with the owner [P-TAG-11]", "[rpc]") {
   Stage stage;
   const client::VolumeName one{.name = "one", .device_class = "thick"};
-  REQUIRE(stage.service->create(one, "", {kExtent}, kOwner, "", "shop/first"));
+  REQUIRE(stage.service->create(
+      {.volume = one, .size = {kExtent}, .owner = kOwner, .claim = "shop/first"}));
   REQUIRE(stage.service->set_owner(one, kOwner, "shop/second", "name=a&options=b#2cc"));
   REQUIRE(stage.service->set_owner(one, ""));
   CHECK(stage.service->set_owner(one, kOwner, "shop/third", "a,b").error().reason ==
@@ -132,21 +132,24 @@ TEST_CASE("a volume keeps the claim of its creation, and copies do not inherit i
     return client::VolumeName{.name = name, .device_class = "thin"};
   };
   const std::string longest = std::string(63, 's') + "/" + std::string(253, 'n');
-  REQUIRE(stage.service->create(thin("one"), "", {kExtent}, kOwner, "", longest));
+  REQUIRE(stage.service->create(
+      {.volume = thin("one"), .size = {kExtent}, .owner = kOwner, .claim = longest}));
   REQUIRE(
       stage.service->create_snapshot(thin("clone"), "one", "rw", {kExtent}, kOwner, "shop/copy"));
   REQUIRE(stage.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner));
   CHECK(stage.node->worker("vg_thick").requests() == 3);
 
-  CHECK(stage.service->create(thin("one"), "", {kExtent}, kOwner, ""));
-  CHECK(stage.service->create(thin("one"), "", {kExtent}, kOwner, "", "shop/other"));
+  CHECK(stage.service->create({.volume = thin("one"), .size = {kExtent}, .owner = kOwner}));
+  CHECK(stage.service->create(
+      {.volume = thin("one"), .size = {kExtent}, .owner = kOwner, .claim = "shop/other"}));
   CHECK(
       stage.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner, "shop/late"));
   CHECK(claim_of("one") == longest);
   CHECK(claim_of("clone") == "shop/copy");
   CHECK(claim_of("frozen") == "none");
 
-  const auto refused = stage.service->create(thin("two"), "", {kExtent}, kOwner, "", "shop/a b");
+  const auto refused = stage.service->create(
+      {.volume = thin("two"), .size = {kExtent}, .owner = kOwner, .claim = "shop/a b"});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().reason == reason::kInvalidTag);
   CHECK(refused.error().message.contains("lvmd-claim"));
@@ -206,8 +209,7 @@ TEST_CASE(
     "R-CREATE-8]",
     "[rpc]") {
   Stage stage;
-  REQUIRE(
-      stage.service->create({.name = "one", .device_class = "thick"}, "", {kExtent}, kOwner, ""));
+  REQUIRE(stage.service->create({.volume = {"one", "thick"}, .size = {kExtent}, .owner = kOwner}));
   const auto inventory = stage.service->inventory();
   REQUIRE(inventory.has_value());
   CHECK(inventory->is_complete);

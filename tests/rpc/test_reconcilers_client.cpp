@@ -25,7 +25,8 @@ TEST_CASE("lvmd finishes a call that timed out, and the next attempt finds the r
   worker.hold();
   // On a busy host a call can expire before the server has it.
   const auto expires_in_worker = [&] {
-    const auto late = service->create(volume, "", {static_cast<std::uint64_t>(kExtent)}, "", "");
+    const auto late =
+        service->create({.volume = volume, .size = {static_cast<std::uint64_t>(kExtent)}});
     REQUIRE_FALSE(late);
     CHECK(late.error().code == Code::kDeadlineExceeded);
     return worker.wait_for_requests(1, 2s);
@@ -52,15 +53,15 @@ TEST_CASE("lvmd reports the volume group of every usable class [R-OBJ-17]", "[rp
   };
   using Groups = std::vector<std::string>;
   CHECK(groups() == Groups{"thick vg_thick", "thin vg_thick", "striped vg_striped"});
-  REQUIRE(service->create({.name = "one", .device_class = "thin"}, "", {kExtent}, "", ""));
-  REQUIRE(service->create({.name = "two", .device_class = "striped"}, "", {kExtent}, "", ""));
+  REQUIRE(service->create({.volume = {"one", "thin"}, .size = {kExtent}}));
+  REQUIRE(service->create({.volume = {"two", "striped"}, .size = {kExtent}}));
   CHECK(groups() == Groups{"thick vg_thick", "thin vg_thick has it", "striped vg_striped"});
 }
 
 TEST_CASE("a snapshot is requested with source, access type and size [R-SRC-3]", "[rpc]") {
   const auto node = start_node();
   const auto service = client::make_lvmd_client(node->socket());
-  REQUIRE(service->create({.name = "origin", .device_class = "thin"}, "", {kExtent}, "", ""));
+  REQUIRE(service->create({.volume = {"origin", "thin"}, .size = {kExtent}}));
   const client::VolumeName clone{.name = "clone", .device_class = "thin"};
   CHECK(service->create_snapshot(clone, "origin", "rw", {2 * kExtent}, "") ==
         api::Quantity{2 * kExtent});
@@ -127,7 +128,7 @@ TEST_CASE("capacity is reported at once and after each change, until a stop [R-C
   CHECK(before.space.at("thick").free_bytes == before.default_class);
   CHECK_FALSE(before.space.at("thick").pool.has_value());
   CHECK(before.space.at("thin").pool.value().overprovision_bytes == before.classes.at("thin"));
-  REQUIRE(service->create({.name = "one", .device_class = "thick"}, "", {kExtent}, "", ""));
+  REQUIRE(service->create({.volume = {"one", "thick"}, .size = {kExtent}}));
   CHECK(eventually([&] { return newest()->default_class == before.default_class - kExtent; }));
   service->cancel();
   watching.join();

@@ -91,7 +91,8 @@ TEST_CASE("a volume is created with the tag of its restore, in one command [P-XF
   const auto service = client::make_lvmd_client(stage.node->socket());
   const auto before = stage.node->worker(kGroup).requests();
   const client::VolumeName volume{.name = "new", .device_class = "thick"};
-  REQUIRE(service->create(volume, "", {2 * kExtent}, "kube/1", "r"));
+  REQUIRE(service->create(
+      {.volume = volume, .size = {2 * kExtent}, .owner = "kube/1", .restore = "r"}));
   CHECK(stage.node->worker(kGroup).requests() == before + 1);
   CHECK(stage.marks("new") == std::vector<std::string>{"lvmd.v1:restore=r"});
   auto request = restore_request();
@@ -101,7 +102,8 @@ TEST_CASE("a volume is created with the tag of its restore, in one command [P-XF
   CHECK(stage.marks("new") == std::vector<std::string>{"lvmd.v1:restore=r"});
   CHECK(stage.job_mark() == internal::RESTORE_MARK_BEGUN);
   // Repeated, and for another restore: an existing volume is not changed.
-  CHECK(service->create(volume, "", {2 * kExtent}, "kube/1", "other"));
+  CHECK(service->create(
+      {.volume = volume, .size = {2 * kExtent}, .owner = "kube/1", .restore = "other"}));
   CHECK(stage.marks("new") == std::vector<std::string>{"lvmd.v1:restore=r"});
 }
 
@@ -111,7 +113,7 @@ TEST_CASE("an id that no restore can have is no tag of a new volume [P-XFER-1, P
   const auto service = client::make_lvmd_client(stage.node->socket());
   for (const char* const id : {"two words", "a/b", ".a"}) {
     const auto made =
-        service->create({.name = "new", .device_class = "thick"}, "", {kExtent}, "", id);
+        service->create({.volume = {"new", "thick"}, .size = {kExtent}, .restore = id});
     REQUIRE_FALSE(made);
     CHECK(made.error().code == Code::kInvalidArgument);
     CHECK(made.error().message.contains("lvmd-restore"));

@@ -41,7 +41,7 @@ class SupervisorModule final : public supervisor::Module {
 
   void reconfigure(const config::Config& config) override {
     volume_groups_ = config.volume_groups();
-    mkfs_option_classes_ = config.catalog.mkfs_option_classes;
+    catalog_ = config.catalog;
   }
 
   void add_setup(internal::ServerSetup& setup) const override {
@@ -91,18 +91,17 @@ class SupervisorModule final : public supervisor::Module {
     if (stopping_)
       return fail(Code::kUnavailable, "lvmd is stopping: try again when it is back")
           .because(reason::kStopping);
-    ASSIGN_OR_RETURN(const auto checked,
-                     checked_mount_job(job, {.roots = roots_,
-                                             .volume_groups = volume_groups_,
-                                             .kubelet = kubelet_,
-                                             .mkfs_option_classes = mkfs_option_classes_}));
+    ASSIGN_OR_RETURN(const auto checked, checked_mount_job(job, {.roots = roots_,
+                                                                 .volume_groups = volume_groups_,
+                                                                 .kubelet = kubelet_,
+                                                                 .catalog = catalog_}));
     return mounters_.start(checked);
   }
 
   supervisor::Host& host_;
   const std::vector<std::string> roots_;
   std::vector<std::string> volume_groups_;
-  std::vector<model::MkfsOptionClass> mkfs_option_classes_;
+  model::ClassCatalog catalog_;
   const std::optional<filesystem::KubeletRoot> kubelet_;
   Mounters mounters_;
   std::optional<supervisor::Clock::time_point> refill_due_;

@@ -110,7 +110,7 @@ Status check_publish(const internal::PublishVolume& publish, const JobLimits& li
 
 Result<internal::MountJob> checked_mount_job(const internal::MountJob& job,
                                              const JobLimits& limits) {
-  const auto& [roots, volume_groups, kubelet, mkfs_option_classes] = limits;
+  const auto& [roots, volume_groups, kubelet, catalog] = limits;
   Status valid = fail(Code::kInvalidArgument, "mount request has no operation");
   if (job.has_mount()) valid = check_mount(job.mount(), roots, volume_groups);
   if (job.has_unmount()) valid = check_unmount(job.unmount(), limits);
@@ -126,12 +126,7 @@ Result<internal::MountJob> checked_mount_job(const internal::MountJob& job,
   internal::MountJob checked = job;
   checked.mutable_roots()->Assign(roots.begin(), roots.end());
   // mkfs runs as root, so its arguments come only from lvmd.yaml [P-MKFS-1].
-  const auto resolve = [&limits](internal::VolumeDevice& device) {
-    if (device.has_mkfs()) ipc::resolve(*device.mutable_mkfs(), limits.mkfs_option_classes);
-  };
-  if (job.has_mount()) resolve(*checked.mutable_mount()->mutable_device());
-  if (job.has_stage()) resolve(*checked.mutable_stage()->mutable_device());
-  if (job.has_publish()) resolve(*checked.mutable_publish()->mutable_device());
+  *checked.mutable_catalog() = ipc::to_proto(catalog);
   checked.clear_kubelet();
   if (kubelet) *checked.mutable_kubelet() = ipc::to_proto(*kubelet);
   return checked;

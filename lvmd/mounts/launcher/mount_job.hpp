@@ -20,10 +20,10 @@ struct JobLimits {
   std::span<const std::string> volume_groups;
   // Nullopt if the CSI driver is disabled.
   std::optional<filesystem::KubeletRoot> kubelet{};
-  std::span<const model::MkfsOptionClass> mkfs_option_classes{};
+  model::ClassCatalog catalog{};
 };
 
-// Returns a copy of the job with the roots and the mkfs options from `limits`. Returns
+// Returns a copy of the job with the roots and the catalog from `limits`. Returns
 // InvalidArgument if the job has no operation, or names a volume group, target, file system or
 // mount option that is not permitted. Pure.
 [[nodiscard]] Result<internal::MountJob> checked_mount_job(const internal::MountJob& job,

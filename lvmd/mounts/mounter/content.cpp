@@ -125,7 +125,8 @@ Result<Content> mountable_content(const OpenVolume& volume, const ContentSpec& s
                 not_blank->in_use ? "Stop the process that uses it" : how_to_format(volume, spec))
         .because(reason::kVolumeNotBlank);
   }
-  ASSIGN_OR_RETURN(const auto options, volume.mkfs.arguments(spec.format_as));
+  ASSIGN_OR_RETURN(const auto options,
+                   spec.catalog.mkfs_arguments(volume.attributes, spec.format_as));
   failpoint("mounter.blank");
   RETURN_IF_ERROR(filesystem::make_filesystem(volume.path, spec.format_as, std::nullopt, options));
   failpoint("mounter.made");

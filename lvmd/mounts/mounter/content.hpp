@@ -19,6 +19,8 @@ struct ContentSpec {
   std::string fs_type;
   // The file system type to create on a blank volume. If empty, the volume is not formatted.
   std::string format_as{};
+  // Has the arguments of mkfs.
+  model::ClassCatalog catalog{};
 };
 
 struct Content {

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include "lib/base/attributes.hpp"
 #include "lib/base/failpoint.hpp"
-#include "lib/base/features.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/filesystem/content/signatures.hpp"
@@ -23,7 +23,7 @@ namespace {
 // is on the LV until the format is complete. It follows the header, which the library wipes, and
 // the bytes that format() fills with encrypted zeros.
 constexpr std::string_view kUnfinished = "lvmd.v1: the LUKS header is not complete";
-constexpr off_t kUnfinishedOffset = feature::kLuksHeaderBytes + filesystem::kBlankPrefixBytes;
+constexpr off_t kUnfinishedOffset = kLuksHeaderBytes + filesystem::kBlankPrefixBytes;
 
 Status write_durably(const std::string& path, std::string_view bytes, off_t offset) {
   const UniqueFd fd{::open(path.c_str(), O_WRONLY | O_CLOEXEC)};
@@ -109,7 +109,7 @@ Status expand_mapping(const internal::VolumeDevice& device) {
   RETURN_IF_ERROR(plain);
   ASSIGN_OR_RETURN(const auto outer, device_bytes(lv));
   ASSIGN_OR_RETURN(const auto inner, device_bytes(*plain));
-  if (inner + feature::kLuksHeaderBytes >= outer) return {};
+  if (inner + kLuksHeaderBytes >= outer) return {};
   failpoint("mounter.resize");
   ASSIGN_OR_RETURN(const auto mapping,
                    devmapper::Mapping::find(device.volume_group(), device.name()));
@@ -120,7 +120,7 @@ Status expand_mapping(const internal::VolumeDevice& device) {
         .because(reason::kMountUnderWay);
   // libcryptsetup would freeze the file system, and would turn the temporary write protection of a
   // read-only publication into a read-only table.
-  return mapping->resize(model::Bytes{outer - feature::kLuksHeaderBytes}, lv.read_only);
+  return mapping->resize(model::Bytes{outer - kLuksHeaderBytes}, lv.read_only);
 }
 
 Status close_mapping(std::string_view volume_group, std::string_view name) {

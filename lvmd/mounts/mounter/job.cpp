@@ -71,6 +71,7 @@ Result<internal::Mounts> unlocked(const internal::VolumeDevice& device,
 Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
   const std::vector<std::string> roots{job.roots().begin(), job.roots().end()};
   const filesystem::KubeletRoot kubelet = ipc::from_proto(job.kubelet());
+  ASSIGN_OR_RETURN(const auto catalog, ipc::from_proto(job.catalog()));
   // Expansion and usage work with any mount of the volume, including kubelet's.
   std::vector<std::string> all_roots = roots;
   if (job.has_kubelet())
@@ -88,7 +89,7 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
   switch (job.job_case()) {
     case internal::MountJob::kMount:
       return put(unlocked(job.mount().device(), job.passphrase(), job.mount().format(),
-                          [&] { return mount_volume(job.mount(), roots); }),
+                          [&] { return mount_volume(job.mount(), roots, catalog); }),
                  *reply.mutable_mounts());
     case internal::MountJob::kUnmount:
       return put(unmount_job(job.unmount(), roots, kubelet), *reply.mutable_mounts());
@@ -102,13 +103,13 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
       // This only checks the device, so a failure must not close a mapping.
       if (job.passphrase().empty() &&
           job.stage().target().kind() == internal::KubeletTarget::BLOCK_STAGING)
-        return put(stage_volume(job.stage(), kubelet), *reply.mutable_mounts());
+        return put(stage_volume(job.stage(), kubelet, catalog), *reply.mutable_mounts());
       return put(unlocked(job.stage().device(), job.passphrase(), /*may_format=*/true,
-                          [&] { return stage_volume(job.stage(), kubelet); }),
+                          [&] { return stage_volume(job.stage(), kubelet, catalog); }),
                  *reply.mutable_mounts());
     case internal::MountJob::kPublish:
       RETURN_IF_ERROR(expand_mapping(device));
-      return put(publish_volume(job.publish(), kubelet), *reply.mutable_mounts());
+      return put(publish_volume(job.publish(), kubelet, catalog), *reply.mutable_mounts());
     case internal::MountJob::kChangePassphrase:
       reply.mutable_mounts();
       return change_passphrase(job.change_passphrase());

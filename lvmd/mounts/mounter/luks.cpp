@@ -9,14 +9,14 @@
 #include <fstream>
 #include <system_error>
 
+#include "lib/base/attributes.hpp"
 #include "lib/base/failpoint.hpp"
-#include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
 
-constexpr std::uint64_t kHeaderSectors = feature::kLuksHeaderBytes / 512;
+constexpr std::uint64_t kHeaderSectors = kLuksHeaderBytes / 512;
 constexpr std::size_t kKeyBytes = 64;
 constexpr int kMaxSectorBytes = 4096;
 constexpr std::string_view kCipher = "aes-xts-plain64";

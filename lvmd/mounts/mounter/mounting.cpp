@@ -271,13 +271,15 @@ Result<internal::MountedVolume> mount_as_requested(const OpenVolume& volume,
 }
 
 Result<internal::Mounts> mount_volume(const internal::MountVolume& job,
-                                      std::span<const std::string> roots) {
+                                      std::span<const std::string> roots,
+                                      const model::ClassCatalog& catalog) {
   ASSIGN_OR_RETURN(auto mount_target,
                    filesystem::check_mount_target("target", job.target(), roots));
   mount_target.crosses_mounts = false;
   MountRequest request{.target = job.target(), .mount_target = std::move(mount_target)};
   request.read_only = job.read_only();
-  request.content = {.fs_type = job.fs_type(), .format_as = job.format() ? job.fs_type() : ""};
+  request.content = {
+      .fs_type = job.fs_type(), .format_as = job.format() ? job.fs_type() : "", .catalog = catalog};
   request.options.per_mount.assign(job.options().begin(), job.options().end());
   if (!job.bind_from().empty()) {
     ASSIGN_OR_RETURN(auto from,

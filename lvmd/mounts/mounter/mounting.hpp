@@ -56,6 +56,7 @@ struct MountRequest {
 // Runs the job of a MountService.Mount call. The target must be below one of `roots`, the
 // mount-roots in lvmd.yaml.
 [[nodiscard]] Result<internal::Mounts> mount_volume(const internal::MountVolume& job,
-                                                    std::span<const std::string> roots);
+                                                    std::span<const std::string> roots,
+                                                    const model::ClassCatalog& catalog);
 
 }  // namespace lvmd::mounts::mounter

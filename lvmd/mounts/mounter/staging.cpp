@@ -40,6 +40,7 @@ Result<bool> is_mount_point(const filesystem::MountTarget& mount_target) {
 // Stages the volume if it is neither staged nor published at the target.
 Result<internal::Mounts> stage_if_missing(const internal::PublishVolume& job,
                                           const filesystem::KubeletRoot& kubelet,
+                                          const model::ClassCatalog& catalog,
                                           const filesystem::MountTarget& target,
                                           const filesystem::MountTarget& staging) {
   for (const filesystem::MountTarget* const mount_target : {&target, &staging}) {
@@ -51,12 +52,13 @@ Result<internal::Mounts> stage_if_missing(const internal::PublishVolume& job,
   *stage.mutable_target() = job.staging();
   stage.set_fs_type(job.fs_type());
   *stage.mutable_mount_flags() = job.mount_flags();
-  return stage_volume(stage, kubelet);
+  return stage_volume(stage, kubelet, catalog);
 }
 
 Result<internal::MountedVolume> publish_file_system(const internal::PublishVolume& job,
                                                     const filesystem::KubeletTarget& target,
                                                     const filesystem::KubeletRoot& kubelet,
+                                                    const model::ClassCatalog& catalog,
                                                     const OpenVolume& volume) {
   ASSIGN_OR_RETURN(const auto staging, ipc::from_proto(job.staging()));
   const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
@@ -64,7 +66,7 @@ Result<internal::MountedVolume> publish_file_system(const internal::PublishVolum
                    fs_types::parse_csi_options(flags, job.fs_type(), kubelet.extra_mount_options));
   const filesystem::MountTarget mount_target = mount_target_of(target, kubelet);
   const filesystem::MountTarget from = mount_target_of(staging, kubelet);
-  ASSIGN_OR_RETURN(const auto staged, stage_if_missing(job, kubelet, mount_target, from));
+  ASSIGN_OR_RETURN(const auto staged, stage_if_missing(job, kubelet, catalog, mount_target, from));
   if (!staged.mounts().empty() && staged.mounts(0).awaits_record()) return staged.mounts(0);
   MountRequest request{.target = path_of(mount_target), .mount_target = mount_target};
   request.missing = Missing::kCreateLast;
@@ -98,14 +100,15 @@ Status check_no_other_pod(const OpenVolume& volume, const filesystem::KubeletTar
 }  // namespace
 
 Result<internal::Mounts> publish_volume(const internal::PublishVolume& job,
-                                        const filesystem::KubeletRoot& kubelet) {
+                                        const filesystem::KubeletRoot& kubelet,
+                                        const model::ClassCatalog& catalog) {
   ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.target()));
   ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
   if (job.single_writer()) RETURN_IF_ERROR(check_no_other_pod(volume, target, kubelet));
   ASSIGN_OR_RETURN(auto mounted, target.kind == filesystem::TargetKind::kPodDevice
                                      ? publish_device(volume, mount_target_of(target, kubelet),
                                                       job.read_only() || !job.device().writable())
-                                     : publish_file_system(job, target, kubelet, volume));
+                                     : publish_file_system(job, target, kubelet, catalog, volume));
   internal::Mounts mounts;
   *mounts.add_mounts() = std::move(mounted);
   return mounts;
@@ -164,7 +167,8 @@ Status permit_staging_beside_topolvm(const OpenVolume& volume,
 
 Result<MountRequest> request_of(const internal::StageVolume& job,
                                 const filesystem::KubeletTarget& target,
-                                const filesystem::KubeletRoot& kubelet) {
+                                const filesystem::KubeletRoot& kubelet,
+                                const model::ClassCatalog& catalog) {
   const std::string new_type{job.fs_type().empty() ? fs_types::default_type().name
                                                    : std::string_view{job.fs_type()}};
   const std::vector<std::string> flags{job.mount_flags().begin(), job.mount_flags().end()};
@@ -177,17 +181,18 @@ Result<MountRequest> request_of(const internal::StageVolume& job,
                   [](const std::string& option) { return option.contains("context=\""); });
   }
   const filesystem::MountTarget mount_target = mount_target_of(target, kubelet);
-  return MountRequest{.target = path_of(mount_target),
-                      .mount_target = mount_target,
-                      .missing = Missing::kCreateLast,
-                      .owns_directory = filesystem::is_created_by_driver(target.kind),
-                      // xfs and btrfs skip their recovery only in a read-only mount.
-                      .read_only = options.read_only && options.skips_recovery(),
-                      .content = {.fs_type = job.fs_type(), .format_as = new_type},
-                      .check = true,
-                      .options = std::move(options),
-                      .nosuid = false,
-                      .nodev = false};
+  return MountRequest{
+      .target = path_of(mount_target),
+      .mount_target = mount_target,
+      .missing = Missing::kCreateLast,
+      .owns_directory = filesystem::is_created_by_driver(target.kind),
+      // xfs and btrfs skip their recovery only in a read-only mount.
+      .read_only = options.read_only && options.skips_recovery(),
+      .content = {.fs_type = job.fs_type(), .format_as = new_type, .catalog = catalog},
+      .check = true,
+      .options = std::move(options),
+      .nosuid = false,
+      .nodev = false};
 }
 
 }  // namespace
@@ -207,9 +212,10 @@ Status make_new_root_writable(int directory, const Owner& owner) {
 }
 
 Result<internal::Mounts> stage_volume(const internal::StageVolume& job,
-                                      const filesystem::KubeletRoot& kubelet) {
+                                      const filesystem::KubeletRoot& kubelet,
+                                      const model::ClassCatalog& catalog) {
   ASSIGN_OR_RETURN(const auto target, ipc::from_proto(job.target()));
-  ASSIGN_OR_RETURN(const auto request, request_of(job, target, kubelet));
+  ASSIGN_OR_RETURN(const auto request, request_of(job, target, kubelet, catalog));
   ASSIGN_OR_RETURN(const auto volume, open_volume(job.device()));
   // kubelet has created the directory, and pods get the device itself.
   if (target.kind == filesystem::TargetKind::kBlockStaging) return internal::Mounts{};

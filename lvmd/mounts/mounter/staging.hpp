@@ -7,13 +7,15 @@
 #include "internal/mount.pb.h"
 #include "lib/base/result.hpp"
 #include "lvmd/filesystem/paths/kubelet_target.hpp"
+#include "lvmd/model/device_class.hpp"
 
 namespace lvmd::mounts::mounter {
 
 // Bind-mounts the volume's file system or device at the target and returns the new or existing
 // mount. Stages the file system first if necessary.
 [[nodiscard]] Result<internal::Mounts> publish_volume(const internal::PublishVolume& job,
-                                                      const filesystem::KubeletRoot& kubelet);
+                                                      const filesystem::KubeletRoot& kubelet,
+                                                      const model::ClassCatalog& catalog);
 
 struct Owner {
   uid_t user = 0;
@@ -28,6 +30,7 @@ struct Owner {
 // Mounts the volume's file system at the staging target and returns the new or existing mount. For
 // a raw block volume, only checks the device.
 [[nodiscard]] Result<internal::Mounts> stage_volume(const internal::StageVolume& job,
-                                                    const filesystem::KubeletRoot& kubelet);
+                                                    const filesystem::KubeletRoot& kubelet,
+                                                    const model::ClassCatalog& catalog);
 
 }  // namespace lvmd::mounts::mounter

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/attributes.hpp"
 #include "lib/base/failpoint.hpp"
-#include "lib/base/features.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/base/write_error_record.hpp"
 #include "lib/fs_types/fs_type.hpp"
@@ -114,8 +114,7 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
   failpoint("mounter.usage");
   v1::GetUsageResponse usage;
   ASSIGN_OR_RETURN(const auto device, device_bytes(volume));
-  usage.set_volume_bytes(
-      static_cast<std::int64_t>(device - (is_closed ? feature::kLuksHeaderBytes : 0)));
+  usage.set_volume_bytes(static_cast<std::int64_t>(device - (is_closed ? kLuksHeaderBytes : 0)));
   usage.set_read_only(volume.read_only);
   const dev_t lv =
       filesystem::to_dev_t({.major = job.device().major(), .minor = job.device().minor()});

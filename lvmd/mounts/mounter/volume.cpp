@@ -79,7 +79,7 @@ Result<OpenVolume> open_logical_volume(const internal::VolumeDevice& device) {
                     .adopted = device.adopted(),
                     .may_hold_old_data = device.may_hold_old_data(),
                     .uuid = device.uuid(),
-                    .mkfs = ipc::from_proto(device.mkfs())};
+                    .attributes = ipc::attributes_from(device.attribute_tags())};
   if (device.mode() == internal::VolumeDevice::BLOCK)
     volume.content.mode = model::VolumeMode::kBlock;
   const std::string mapped =

@@ -46,7 +46,7 @@ struct OpenVolume {
   // A thick volume that TopoLVM created. LVM zeroed only its first 4 KiB.
   bool may_hold_old_data = false;
   std::string uuid{};
-  model::MkfsOptionClass mkfs{};
+  VolumeAttributes attributes{};
 
   // Returns a view for the functions in lib/fs_types. The view must not outlive this object.
   [[nodiscard]] fs_types::Device device() const;

@@ -68,13 +68,9 @@ class SupervisorModule final : public supervisor::Module {
  public:
   SupervisorModule(const supervisor::ModuleContext& context, supervisor::Host& host)
       : host_(host),
-        volume_groups_(context.config.volume_groups()),
-        mkfs_option_classes_(context.config.catalog.mkfs_option_classes),
         movers_({.limits = context.config.transfers,
                  .program = context.program_directory + "/lvmd-mover",
-                 .settings = settings(context),
-                 .volume_groups = [this] { return volume_groups_; },
-                 .mkfs_option_classes = [this] { return mkfs_option_classes_; }},
+                 .settings = settings(context)},
                 make_launcher(record_directory(context)),
                 [&host](const internal::TransferReply& reply) {
                   internal::ControlFrame frame;
@@ -87,12 +83,10 @@ class SupervisorModule final : public supervisor::Module {
     setup_.set_record_directory(record_directory(context));
     setup_.mutable_local_roots()->Assign(limits.local_roots.begin(), limits.local_roots.end());
     setup_.set_max_running(static_cast<std::uint32_t>(limits.max_running));
+    movers_.reconfigure(context.config);
   }
 
-  void reconfigure(const config::Config& config) override {
-    volume_groups_ = config.volume_groups();
-    mkfs_option_classes_ = config.catalog.mkfs_option_classes;
-  }
+  void reconfigure(const config::Config& config) override { movers_.reconfigure(config); }
 
   void add_setup(internal::ServerSetup& setup) const override {
     *setup.mutable_transfers() = setup_;
@@ -138,8 +132,6 @@ class SupervisorModule final : public supervisor::Module {
   }
 
   supervisor::Host& host_;
-  std::vector<std::string> volume_groups_;
-  std::vector<model::MkfsOptionClass> mkfs_option_classes_;
   internal::TransferSetup setup_;
   Movers movers_;
   ResticProbe restic_;

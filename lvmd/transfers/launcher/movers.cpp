@@ -88,6 +88,11 @@ Movers::Movers(MoversSpec spec, std::unique_ptr<MoverLauncher> launcher, Reply r
   clean_up_records(wall_clock());
 }
 
+void Movers::reconfigure(const config::Config& config) {
+  spec_.volume_groups = config.volume_groups();
+  *spec_.settings.mutable_catalog() = ipc::to_proto(config.catalog);
+}
+
 void Movers::set_restic_version(const ResticVersion& version) {
   spec_.settings.set_restic_excludes_xattrs(version >= kMinVersionForExcludeXattr);
 }
@@ -108,9 +113,7 @@ void Movers::handle(internal::TransferRequest request) {
 void Movers::start(std::uint64_t number, internal::MoverJob& job) {
   const auto now = wall_clock();
   *job.mutable_settings() = spec_.settings;
-  if (job.device().has_mkfs())
-    ipc::resolve(*job.mutable_device()->mutable_mkfs(), spec_.mkfs_option_classes());
-  if (auto valid = check_mover_job(job, spec_.limits, spec_.volume_groups(), spec_.sysfs); !valid)
+  if (auto valid = check_mover_job(job, spec_.limits, spec_.volume_groups, spec_.sysfs); !valid)
     return send_reply(number, valid);
   const TransferKey key{.operation = job.operation(), .id = job.id()};
   clean_up_records(now);

@@ -38,13 +38,8 @@ struct MoversSpec {
   // The path of lvmd-mover.
   std::string program;
   internal::MoverSettings settings;
-  // Returns the currently configured volume groups.
-  std::function<std::vector<std::string>()> volume_groups;
+  std::vector<std::string> volume_groups{};
   std::filesystem::path sysfs{"/sys"};
-  // Returns the currently configured classes.
-  std::function<std::vector<model::MkfsOptionClass>()> mkfs_option_classes = [] {
-    return std::vector<model::MkfsOptionClass>{};
-  };
 };
 
 // Starts and cancels mover processes on request. Not thread-safe.
@@ -59,7 +54,8 @@ class Movers {
   // credentials in the request before it returns.
   void handle(internal::TransferRequest request);
 
-  // Sets the version of restic for movers that start from now on.
+  // Set the volume groups and classes, or the version of restic, for movers that start from now on.
+  void reconfigure(const config::Config& config);
   void set_restic_version(const ResticVersion& version);
 
   [[nodiscard]] MoverLauncher& launcher() const { return *launcher_; }

@@ -74,7 +74,10 @@ StepResult<void> erase_earlier_attempt(const Task& task, v1::Mode mode) {
 StepResult<void> make_file_system(const Task& task, const std::string& type) {
   const std::string device{kDevicePath};
   const std::string uuid = uuid_of_restore(task.job.id());
-  const auto options = ipc::from_proto(task.job.device().mkfs()).arguments(type);
+  const auto catalog = ipc::from_proto(task.job.settings().catalog());
+  if (!catalog) return volume_failed(task, catalog.error());
+  const auto options =
+      catalog->mkfs_arguments(ipc::attributes_from(task.job.device().attribute_tags()), type);
   if (!options) return volume_failed(task, options.error());
   if (auto made = filesystem::make_filesystem(device, type, uuid, *options); !made)
     return volume_failed(task, made.error());

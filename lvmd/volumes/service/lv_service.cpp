@@ -43,8 +43,8 @@ using Changed = ChangeResult::value_type;
 
 Status add_mutable_tags(const server::Context& context, internal::WorkerRequest& request) {
   if (!request.has_create() && !request.has_snapshot()) return {};
-  auto& tags = request.has_create() ? *request.mutable_create()->mutable_marks()
-                                    : *request.mutable_snapshot()->mutable_marks();
+  auto& tags = request.has_create() ? *request.mutable_create()->mutable_mutable_tags()
+                                    : *request.mutable_snapshot()->mutable_mutable_tags();
   ASSIGN_OR_RETURN(const auto owner, value_of(context, kOwnerMetadata));
   if (owner) {
     RETURN_IF_ERROR(check_owner(kOwnerMetadata, *owner));

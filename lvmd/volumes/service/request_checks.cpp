@@ -41,7 +41,7 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
   create.set_name(request.name());
   create.set_device_class(device_class->name);
   create.set_option_class(request.lvcreate_option_class());
-  *create.mutable_tags() = {tags.begin(), tags.end()};
+  *create.mutable_caller_tags() = {tags.begin(), tags.end()};
   create.set_size_bytes(static_cast<std::uint64_t>(request.size_bytes()));
   return change;
 }
@@ -88,7 +88,7 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
   snapshot.set_name(request.name());
   snapshot.set_device_class(device_class->name);
   snapshot.set_source(request.source_volume());
-  *snapshot.mutable_tags() = {tags.begin(), tags.end()};
+  *snapshot.mutable_caller_tags() = {tags.begin(), tags.end()};
   snapshot.set_access_type(request.access_type());
   snapshot.set_size_bytes(static_cast<std::uint64_t>(request.size_bytes()));
   return change;

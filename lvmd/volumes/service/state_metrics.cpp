@@ -4,10 +4,11 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string_view>
 #include <utility>
 
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lvmd/cgroup/io_max.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
@@ -130,15 +131,13 @@ void add_features(const model::ClassCatalog& catalog, const ReadModel& read_mode
                                                 .value = activity.volume_group};
     blocked.add({label}, std::uint64_t{model::count_blocked_pools(**group, catalog)});
     unenforced.add({label}, std::uint64_t{limits.count_problems(**group)});
-    const auto count = [&](std::string_view name, const auto& uses) {
-      users.add({label, {.name = "feature", .value = std::string{name}}},
-                static_cast<double>(std::ranges::count_if((*group)->logical_volumes, uses)));
-    };
-    count(feature::kEncryption, [](const auto& lv) { return model::format_of(lv.tags).encrypted; });
-    count(feature::kIoLimits,
-          [](const auto& lv) { return !model::io_limits_of(lv).is_unlimited(); });
-    count(feature::kMkfsOptions,
-          [](const auto& lv) { return !model::format_of(lv.tags).mkfs_option_class.empty(); });
+    std::map<std::string_view, std::uint64_t> counts;
+    for (const model::LogicalVolume& lv : (*group)->logical_volumes)
+      for (const std::string_view name :
+           features_of(model::attributes_of(lv.tags), !model::io_limits_of(lv).is_unlimited()))
+        ++counts[name];
+    for (const std::string_view name : all_features())
+      users.add({label, {.name = "feature", .value = std::string{name}}}, counts[name]);
   }
   for (Gauges* const gauges : {&users, &blocked, &unenforced}) gauges->move_to(families);
 }

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "lib/base/features.hpp"
+#include "lib/base/attributes.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/membership.hpp"
@@ -84,7 +84,7 @@ v1::NodeStatus node_status(Backend& backend, bool with_volumes) {
   const auto catalog = backend.catalog();
   v1::NodeStatus node;
   node.set_version(LVMD_VERSION);
-  for (const std::string_view name : feature::kAll) node.add_features(std::string{name});
+  for (const std::string_view name : all_features()) node.add_features(std::string{name});
   // Each VG is read once, so that everything about it comes from the same state.
   std::map<std::string, Result<ReadModel::View>> views;
   for (const model::DeviceClass& device_class : catalog->device_classes) {
@@ -120,9 +120,7 @@ v1::NodeStatus node_status(Backend& backend, bool with_volumes) {
 void fill_volume(v1::VolumeStatus& status, const model::LogicalVolume& lv) {
   status.set_name(lv.name);
   status.set_size_bytes(model::usable_size(lv).value);
-  const model::Format format = model::format_of(lv.tags);
-  status.set_encrypted(format.encrypted);
-  status.set_mkfs_option_class(format.mkfs_option_class);
+  set_attributes(status, model::attributes_of(lv.tags));
   if (const IoLimits limits = model::io_limits_of(lv); !limits.is_unlimited())
     status.set_io_limits(to_string(limits));
   status.set_thin_pool(lv.pool);

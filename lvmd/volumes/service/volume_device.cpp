@@ -116,9 +116,9 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
   device.set_may_hold_old_data(lv.role == model::LvRole::kPlain && !model::ownership_of(lv.tags) &&
                                model::is_object_uid(lv.name));
   device.set_uuid(model::dm_device_uuid(group.id, lv.id));
-  const model::Format format = model::format_of(lv.tags);
-  device.set_encrypted(format.encrypted);
-  if (!format.mkfs_option_class.empty()) device.mutable_mkfs()->set_name(format.mkfs_option_class);
+  const VolumeAttributes attributes = model::attributes_of(lv.tags);
+  device.set_encrypted(attributes.is_encrypted());
+  for (const std::string& tag : model::attribute_tags(attributes)) device.add_attribute_tags(tag);
   const model::ContentRecord content = model::content_of(lv);
   device.set_recorded_fs_type(content.fs_type);
   if (content.mode == model::VolumeMode::kUnknown) device.set_mode(internal::VolumeDevice::UNKNOWN);

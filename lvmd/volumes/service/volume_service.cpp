@@ -18,10 +18,10 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
   plain.set_lvcreate_option_class(request.lvcreate_option_class());
   plain.set_size_bytes(request.size_bytes());
   ASSIGN_OR_RETURN(auto change, check(catalog, plain));
-  RETURN_IF_ERROR(model::check_mkfs_option_class(catalog, request.mkfs_option_class()));
-  for (const std::string& tag : model::format_tags(
-           {.encrypted = request.encrypted(), .mkfs_option_class = request.mkfs_option_class()}))
-    change.request.mutable_create()->add_marks(tag);
+  const VolumeAttributes attributes = get_attributes(request);
+  RETURN_IF_ERROR(model::check_attributes(catalog, attributes));
+  for (const std::string& tag : model::attribute_tags(attributes))
+    change.request.mutable_create()->add_attribute_tags(tag);
   return change;
 }
 

@@ -1,5 +1,4 @@
-// Implements lvmd.v1.VolumeService: encryption, mkfs options and IO limits of volumes [P-CRYPT-1,
-// P-MKFS-2, P-IO-1].
+// Implements lvmd.v1.VolumeService: attributes and IO limits [P-CRYPT-1, P-MKFS-2, P-IO-1].
 #pragma once
 
 #include "lvmd/server/host.hpp"

@@ -98,24 +98,27 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
   switch (request.call_case()) {
     case internal::WorkerRequest::kCreate: {
       const auto& call = request.create();
-      return worker_.create({.name = call.name(),
-                             .device_class = call.device_class(),
-                             .option_class = call.option_class(),
-                             .tags = {call.tags().begin(), call.tags().end()},
-                             .size = {call.size_bytes()},
-                             .mutable_tags = {call.marks().begin(), call.marks().end()}},
-                            caller);
+      return worker_.create(
+          {.name = call.name(),
+           .device_class = call.device_class(),
+           .option_class = call.option_class(),
+           .tags = {call.caller_tags().begin(), call.caller_tags().end()},
+           .size = {call.size_bytes()},
+           .mutable_tags = {call.mutable_tags().begin(), call.mutable_tags().end()},
+           .attributes = ipc::attributes_from(call.attribute_tags())},
+          caller);
     }
     case internal::WorkerRequest::kSnapshot: {
       const auto& call = request.snapshot();
-      return worker_.snapshot({.name = call.name(),
-                               .device_class = call.device_class(),
-                               .source = call.source(),
-                               .access_type = call.access_type(),
-                               .tags = {call.tags().begin(), call.tags().end()},
-                               .size = {call.size_bytes()},
-                               .mutable_tags = {call.marks().begin(), call.marks().end()}},
-                              caller);
+      return worker_.snapshot(
+          {.name = call.name(),
+           .device_class = call.device_class(),
+           .source = call.source(),
+           .access_type = call.access_type(),
+           .tags = {call.caller_tags().begin(), call.caller_tags().end()},
+           .size = {call.size_bytes()},
+           .mutable_tags = {call.mutable_tags().begin(), call.mutable_tags().end()}},
+          caller);
     }
     case internal::WorkerRequest::kResize:
       return worker_.resize({.name = request.resize().name(),

@@ -53,11 +53,11 @@ void apply_record(LogicalVolume& object, const Record& record) {
                                object.spec.device_class, record.device_class);
     object.removal_wanted = false;
   } else if (!object.defect && !object.removal_wanted &&
-             object.spec.encryption != record.encryption) {  // [R-ATTR-1]
+             object.spec.attributes.encryption != record.encryption) {  // [R-ATTR-1]
     object.defect = make_error(
         Code::kFailedPrecondition,
         "spec.encryption is \"{}\", but it was \"{}\" and cannot change: change it back, or {}",
-        object.spec.encryption, record.encryption,
+        object.spec.attributes.encryption, record.encryption,
         record.created ? "copy the data to a new volume" : "remove the object and add it again");
   }
   object.spec.device_class = record.device_class;

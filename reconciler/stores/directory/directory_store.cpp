@@ -137,7 +137,7 @@ class WatchedDirectory final : public DirectoryStore {
                         .uid = std::move(uid),
                         .device_class = volume.spec.device_class,
                         .restore_from = volume.restore_from,
-                        .encryption = volume.spec.encryption});
+                        .encryption = volume.spec.attributes.encryption});
   }
 
   // [R-DEL-4, R-REC-3]

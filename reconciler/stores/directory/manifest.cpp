@@ -83,6 +83,8 @@ Status read_spec(const YAML::Node& spec, VolumeSpec& out) {
     return fail(Code::kInvalidArgument, "spec must be a mapping, not {}", quote(spec));
   MappingReader in{spec, "spec"};
   in.read_strings(kSpecStringFields, out);
+  for (const AttributeKind& kind : kAttributeKinds)
+    out.attributes.*kind.member = in.text(kind.field);
   if (!in.status()) return in.status();
   RETURN_IF_ERROR(read_repositories(spec, out));
   const YAML::Node size = spec["size"];

@@ -72,13 +72,13 @@ TEST_CASE("a mkfs option class has arguments for each file system [P-MKFS-1, P-M
       config_of(with_one_class("mkfs-option-classes:\n- {name: big, ext4: [-m, 0], xfs: []}\n"))
           .catalog;
   REQUIRE(catalog.mkfs_option_classes.size() == 1);
-  const auto& big = catalog.mkfs_option_classes.front();
-  CHECK(big.arguments("ext4").value() == std::vector<std::string>{"-m", "0"});
-  CHECK(big.arguments("xfs").value().empty());
-  CHECK_FALSE(big.arguments("btrfs"));
-  CHECK(lvmd::model::check_mkfs_option_class(catalog, ""));
-  CHECK(lvmd::model::check_mkfs_option_class(catalog, "big"));
-  const auto unknown = lvmd::model::check_mkfs_option_class(catalog, "-F");
+  const lvmd::VolumeAttributes big{.mkfs_option_class = "big"};
+  CHECK(catalog.mkfs_arguments(big, "ext4").value() == std::vector<std::string>{"-m", "0"});
+  CHECK(catalog.mkfs_arguments(big, "xfs").value().empty());
+  CHECK_FALSE(catalog.mkfs_arguments(big, "btrfs"));
+  CHECK(lvmd::model::check_attributes(catalog, {.mkfs_option_class = ""}));
+  CHECK(lvmd::model::check_attributes(catalog, {.mkfs_option_class = "big"}));
+  const auto unknown = lvmd::model::check_attributes(catalog, {.mkfs_option_class = "-F"});
   REQUIRE_FALSE(unknown);
   CHECK(unknown.error().code == lvmd::Code::kInvalidArgument);
   CHECK(unknown.error().message.starts_with("mkfs_option_class \"-F\""));

@@ -88,14 +88,15 @@ TEST_CASE("marks do not belong to the ownership of a volume [P-TAG-6, P-IDEM-3]"
 }
 
 TEST_CASE("the usable size of an encrypted volume excludes its header [P-CRYPT-1]", "[model]") {
-  CHECK(format_tags({}).empty());
+  CHECK(attribute_tags({}).empty());
   LogicalVolume lv{.size = {20U << 20U}};
   CHECK(usable_size(lv) == lv.size);
-  lv.tags = format_tags({.encrypted = true, .mkfs_option_class = "big"});
+  lv.tags = attribute_tags({.encryption = "luks2", .mkfs_option_class = "big"});
   CHECK(lv.tags == Tags{"lvmd.v1:encryption=luks2", "lvmd.v1:mkfs=big"});
-  CHECK(format_of(lv.tags).mkfs_option_class == "big");
+  for (const std::string& tag : lv.tags) CHECK_FALSE(check_mutable_tag(tag));
+  CHECK(attributes_of(lv.tags).mkfs_option_class == "big");
   CHECK(usable_size(lv) == Bytes{4U << 20U});
   // The format of a newer lvmd must not pass for a plain volume.
-  CHECK(format_of(Tags{"lvmd.v1:encryption=luks3"}).encrypted);
-  CHECK_FALSE(format_of(Tags{"encryption=luks2"}).encrypted);
+  CHECK(attributes_of(Tags{"lvmd.v1:encryption=luks3"}).is_encrypted());
+  CHECK_FALSE(attributes_of(Tags{"encryption=luks2"}).is_encrypted());
 }

@@ -159,7 +159,7 @@ class FakeService : public client::VolumeService {
   std::map<std::string, std::string> restores;
   // The claims for which volumes were created.
   std::map<std::string, std::string> claims;
-  std::map<std::string, client::VolumeFormat> formats;
+  std::map<std::string, VolumeAttributes> attributes;
   // Those of every volume in the inventory.
   std::optional<VolumeDetails> details;
   bool knows_owners = true;
@@ -200,10 +200,9 @@ class FakeService : public client::VolumeService {
                              .details = details});
     return all;
   }
-  Result<Quantity> create(const client::VolumeName& volume, const std::string& option_class,
-                          Quantity size, const std::string& owner, const std::string& restore,
-                          const std::string& claim, const client::VolumeFormat& format) override {
-    formats[volume.name] = format;
+  Result<Quantity> create(const client::NewVolume& wanted) override {
+    const auto& [volume, size, option_class, owner, restore, claim, requested] = wanted;
+    attributes[volume.name] = requested;
     calls.push_back("create " + volume.name + " " + option_class);
     if (!restore.empty()) restores[volume.name] = restore;
     if (error) return std::unexpected(*error);

@@ -38,7 +38,7 @@ Failure in_use(const model::LogicalVolume& lv, const std::vector<std::string>& u
 }
 
 Status remove_unused_mapping(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
-  if (!model::format_of(lv.tags).encrypted) return {};
+  if (!model::attributes_of(lv.tags).is_encrypted()) return {};
   ASSIGN_OR_RETURN(const auto mapping, devmapper::Mapping::find(group.name, lv.name));
   if (!mapping) return {};
   const model::DeviceState& device = mapping->state();

@@ -33,9 +33,10 @@ void Throttle::update(const model::VolumeGroup& group) {
   for (const model::LogicalVolume& lv : group.logical_volumes)
     if (const IoLimits limits = model::io_limits_of(lv);
         !limits.is_unlimited() || volumes_.contains(lv.id))
-      volumes[lv.id] = {.limits = limits,
-                        .device = lv.device.value_or(model::DeviceState{}),
-                        .encrypted_name = model::format_of(lv.tags).encrypted ? lv.name : ""};
+      volumes[lv.id] = {
+          .limits = limits,
+          .device = lv.device.value_or(model::DeviceState{}),
+          .encrypted_name = model::attributes_of(lv.tags).is_encrypted() ? lv.name : ""};
   volumes_ = std::move(volumes);
 }
 

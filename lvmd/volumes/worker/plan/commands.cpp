@@ -76,14 +76,10 @@ Status check_identical(const model::LogicalVolume& existing, const VolumeSpec& s
         .because(reason::kNameTaken)
         .with(key::kDeviceClass, spec.device_class.name)
         .with(key::kExisting, model::kind_of(existing));
-  const model::Format requested = model::format_of(spec.mutable_tags);
-  const model::Format actual = model::format_of(existing.tags);
-  if (requested.encrypted != actual.encrypted)
-    return differs(existing, "encrypted", fmt::to_string(requested.encrypted),
-                   fmt::to_string(actual.encrypted));
-  if (requested.mkfs_option_class != actual.mkfs_option_class)
-    return differs(existing, "mkfs_option_class", requested.mkfs_option_class,
-                   actual.mkfs_option_class);
+  const VolumeAttributes actual = model::attributes_of(existing.tags);
+  for (const AttributeKind& kind : kAttributeKinds)
+    if (spec.attributes.*kind.member != actual.*kind.member)
+      return differs(existing, kind.name('_'), kind.text(spec.attributes), kind.text(actual));
   const auto ownership = model::ownership_of(existing.tags);
   return ownership ? check_owned(existing, *ownership, spec) : check_unowned(existing, spec);
 }
@@ -128,9 +124,9 @@ std::string path_of(const std::string& group, const std::string& name) {
 }
 
 void add_tags(lvm::LvmCommand& command, const VolumeSpec& spec) {
-  for (const std::string& tag : model::to_tags(spec.ownership)) command.assignment("--addtag", tag);
-  for (const std::string& tag : spec.mutable_tags) command.assignment("--addtag", tag);
-  for (const std::string& tag : spec.caller_tags) command.assignment("--addtag", tag);
+  for (const auto& tags : {model::to_tags(spec.ownership), model::attribute_tags(spec.attributes),
+                           spec.mutable_tags, spec.caller_tags})
+    for (const std::string& tag : tags) command.assignment("--addtag", tag);
 }
 
 struct SplitArguments {

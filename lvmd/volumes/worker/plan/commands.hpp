@@ -26,9 +26,9 @@ struct VolumeSpec {
   // Tags from the lvcreate options of the device class. An existing volume need not have them,
   // because the configuration may have changed since its creation (P-IDEM-3).
   std::vector<std::string> configured_tags{};
-  // Tags that lvmd may change later, such as the owner tag. check_identical() compares only
-  // those of model::Format [P-TAG-6].
+  // Tags that lvmd may change later, which check_identical() does not compare [P-TAG-6].
   std::vector<std::string> mutable_tags{};
+  VolumeAttributes attributes{};
 };
 
 // Returns AlreadyExists, with the first field that differs, unless `existing` matches `spec`. This

@@ -42,7 +42,8 @@ Status check_mutable_tags(std::span<const std::string> mutable_tags) {
 
 // The tags that the estimates of the metadata size do not already allow for.
 std::vector<std::string> variable_tags(const VolumeSpec& spec) {
-  std::vector<std::string> tags = spec.caller_tags;
+  std::vector<std::string> tags = model::attribute_tags(spec.attributes);
+  tags.insert(tags.end(), spec.caller_tags.begin(), spec.caller_tags.end());
   tags.insert(tags.end(), spec.mutable_tags.begin(), spec.mutable_tags.end());
   return tags;
 }
@@ -81,6 +82,8 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
   RETURN_IF_ERROR(model::check_new_lv_name("name", request.name, group.name));
   ASSIGN_OR_RETURN(auto tags, model::distinct_tags(request.tags));
   RETURN_IF_ERROR(check_mutable_tags(request.mutable_tags));
+  const std::vector<std::string> attribute_tags = model::attribute_tags(request.attributes);
+  for (const std::string& tag : attribute_tags) RETURN_IF_ERROR(model::check_lvm_tag("tag", tag));
   RETURN_IF_ERROR(model::check_option_class(catalog, request.option_class));
   const auto requested = static_cast<std::int64_t>(request.size.value);
   RETURN_IF_ERROR(model::check_create_size(device_class, requested));
@@ -92,7 +95,7 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
   const model::Layout layout =
       device_class.is_thin() ? model::Layout{} : model::layout_of(arguments);
   const model::Extents extents = model::round_up_to_extents(
-      with_header(request.size, request.mutable_tags), group.extent_size, layout.stripes);
+      with_header(request.size, attribute_tags), group.extent_size, layout.stripes);
   const model::Bytes size = model::to_bytes(extents, group.extent_size);
   const VolumeSpec spec{.device_class = device_class,
                         .ownership = {.device_class = device_class.name,
@@ -100,7 +103,8 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
                                       .option_class = request.option_class},
                         .caller_tags = std::move(tags),
                         .configured_tags = tags_of(arguments),
-                        .mutable_tags = request.mutable_tags};
+                        .mutable_tags = request.mutable_tags,
+                        .attributes = request.attributes};
   if (const model::LogicalVolume* const existing = group.find(request.name)) {
     RETURN_IF_ERROR(check_identical(*existing, spec));
     return Plan{};
@@ -162,9 +166,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
                                 .access_type = request.access_type},
                   .caller_tags = std::move(tags),
                   .mutable_tags = request.mutable_tags};
-  if (like != nullptr)
-    for (std::string& tag : model::format_tags(model::format_of(like->tags)))
-      spec.mutable_tags.push_back(std::move(tag));
+  if (like != nullptr) spec.attributes = model::attributes_of(like->tags);
   if (existing != nullptr) {
     RETURN_IF_ERROR(check_identical(*existing, spec));
     return Plan{};

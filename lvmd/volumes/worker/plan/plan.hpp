@@ -45,6 +45,7 @@ struct CreateRequest {
   // Tags that lvmd may change later, such as the owner tag. A repeated request succeeds even if the
   // existing volume lacks them [P-TAG-6].
   std::vector<std::string> mutable_tags{};
+  VolumeAttributes attributes{};
 };
 
 struct SnapshotRequest {

@@ -79,9 +79,9 @@ TEST_CASE("only a 404 that names the object means that it is gone [C-WAIT-6]", "
 }
 
 TEST_CASE("the attributes of a volume are fields of its spec [C-ATTR-1, C-ATTR-3]", "[csi][kube]") {
-  const NewObject object{
-      .key = {.name = "pvc-1"},
-      .spec = {.encryption = "luks2", .mkfs_option_class = "big", .io_limits = "wiops=100"}};
+  const NewObject object{.key = {.name = "pvc-1"},
+                         .spec = {.attributes = {.encryption = "luks2", .mkfs_option_class = "big"},
+                                  .io_limits = "wiops=100"}};
   const json spec = json::parse(new_object_body(object)).at("spec");
   CHECK(spec.value("encryption", "") == "luks2");
   CHECK(spec.value("mkfsOptionClass", "") == "big");

@@ -303,7 +303,7 @@ TEST_CASE("the node expands a raw block volume only if it is encrypted [C-ATTR-1
           "[csi][controller]") {
   const bool encrypted = GENERATE(false, true);
   LogicalVolume object = sample_volume();
-  if (encrypted) object.spec.encryption = "luks2";
+  if (encrypted) object.spec.attributes.encryption = "luks2";
   FakeObjects store;
   store.add(object);
   csi_v1::ControllerExpandVolumeRequest request;

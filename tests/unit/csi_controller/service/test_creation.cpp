@@ -280,9 +280,9 @@ TEST_CASE("no object is created for a node that does not advertise a feature [C-
           "[csi][controller]") {
   const std::string name = GENERATE(as<std::string>{}, "encryption", "io-limits", "mkfs-options");
   VolumeRequest request = request_for();
-  request.parameters.encrypted = name == "encryption";
+  request.parameters.attributes.encryption = name == "encryption" ? kLuks2 : "";
   if (name == "io-limits") request.parameters.io_limits.writes = 100;
-  if (name == "mkfs-options") request.parameters.mkfs_option_class = "big";
+  if (name == "mkfs-options") request.parameters.attributes.mkfs_option_class = "big";
   VolumeRequest clone = request;
   clone.source = sample_snapshot();
   FakeObjects store;
@@ -313,7 +313,7 @@ TEST_CASE("an encrypted volume fits if the reported capacity permits it [C-ATTR-
   REQUIRE(handle(query, capacity, store, Driver{}));
   CHECK(capacity.available_capacity() == kGi - (16 << 20));
   VolumeRequest request = request_for();
-  request.parameters.encrypted = true;
+  request.parameters.attributes.encryption = kLuks2;
   CHECK(code_of(create_volume(store, request, long_limit())) == "RESOURCE_EXHAUSTED");
   request.range.required = capacity.available_capacity();
   CHECK(create_volume(store, request, long_limit()).value().spec.size == "1008Mi");
@@ -346,7 +346,7 @@ TEST_CASE("mutable_parameters override the limits of the StorageClass [C-ATTR-1,
   attributes.erase(std::string{"topolvm.io/encrypted"});
   REQUIRE(handle(request, response, store, Driver{}, long_limit()));
   const api::VolumeSpec spec = store.find("pvc-1").value().spec;
-  CHECK(spec.encryption == "luks2");
-  CHECK(spec.mkfs_option_class == "big");
+  CHECK(spec.attributes.encryption == "luks2");
+  CHECK(spec.attributes.mkfs_option_class == "big");
   CHECK(spec.io_limits == "riops=100,wiops=50");
 }

@@ -163,14 +163,14 @@ TEST_CASE("a copy is encrypted if, and only if, its source is [C-ATTR-1]", "[csi
   VolumeRequest request = sample_request("copy");
   request.source = GENERATE(sample_volume(), sample_snapshot(), stored_snapshot());
   const bool encrypted = GENERATE(false, true);
-  if (encrypted) request.source->spec.encryption = "luks2";
-  request.parameters.encrypted = encrypted;
+  if (encrypted) request.source->spec.attributes.encryption = "luks2";
+  request.parameters.attributes.encryption = encrypted ? kLuks2 : "";
   CHECK(check_source(request));
-  const std::string& inherited = request.source->spec.encryption;
-  CHECK(desired_volume(request, "n1", Quantity{kGi}).spec.encryption == inherited);
+  const std::string& inherited = request.source->spec.attributes.encryption;
+  CHECK(desired_volume(request, "n1", Quantity{kGi}).spec.attributes.encryption == inherited);
   const SnapshotRequest snapshot{.key = {.name = "snapshot-2"}, .source = *request.source};
-  CHECK(desired_snapshot(snapshot).spec.encryption == inherited);
-  request.parameters.encrypted = !encrypted;
+  CHECK(desired_snapshot(snapshot).spec.attributes.encryption == inherited);
+  request.parameters.attributes.encryption = !encrypted ? kLuks2 : "";
   const Status refused = check_source(request);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kInvalidArgument);
@@ -184,11 +184,11 @@ TEST_CASE("a repeated request has the same format, but the limits may differ [C-
   existing.spec.io_limits = "wiops=100";
   VolumeRequest request = sample_request();
   CHECK(difference(check_matches_request(existing, request)).empty());
-  request.parameters.encrypted = true;
+  request.parameters.attributes.encryption = kLuks2;
   CHECK(difference(check_matches_request(existing, request)).contains("it is not encrypted"));
-  existing.spec.encryption = "luks2";
+  existing.spec.attributes.encryption = "luks2";
   CHECK(difference(check_matches_request(existing, request)).empty());
   CHECK(difference(check_matches_request(existing, sample_request())).contains("it is encrypted"));
-  request.parameters.mkfs_option_class = "big";
+  request.parameters.attributes.mkfs_option_class = "big";
   CHECK(difference(check_matches_request(existing, request)).contains("mkfs option class"));
 }

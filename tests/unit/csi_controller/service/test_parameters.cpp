@@ -86,8 +86,8 @@ TEST_CASE("a StorageClass turns on encryption, mkfs options and IO limits [C-ATT
   parameters["topolvm.io/read-iops"] = "300";
   parameters["topolvm.io/write-iops"] = "4k";
   const VolumeParameters parsed = parse_volume_parameters(parameters).value();
-  CHECK(parsed.encrypted);
-  CHECK(parsed.mkfs_option_class == "big");
+  CHECK(parsed.attributes.is_encrypted());
+  CHECK(parsed.attributes.mkfs_option_class == "big");
   CHECK(lvmd::to_string(parsed.io_limits) == "rbps=1048576,wbps=2000000,riops=300,wiops=4000");
   CHECK(parsed.features().size() == 3);
 }

@@ -82,9 +82,10 @@ TEST_CASE("an encrypted copy needs the Secret of its source [C-KEEP-4]", "[contr
     FakeObjects store;
     store.set_nodes({{.name = "n1", .capacities = {{"00feature-encryption", 1}}}});
     store.secret_names["shop/copy"] = name;
-    VolumeRequest request{.key = {.name = "copy"},
-                          .parameters = {.claim = "shop/copy", .encrypted = true},
-                          .source = sample_snapshot()};
+    VolumeRequest request{
+        .key = {.name = "copy"},
+        .parameters = {.claim = "shop/copy", .attributes = {.encryption = "luks2"}},
+        .source = sample_snapshot()};
     request.source->annotations = initial_annotations("", "shop/key");
     CAPTURE(name);
     CHECK(create_volume(store, request, long_limit()).has_value() ==

@@ -261,24 +261,11 @@ TEST_CASE("a usage can be of a target of kubelet where a volume is visible [P-CS
 
 TEST_CASE("a job gets the mkfs options of lvmd.yaml, whatever it brought [P-MKFS-1]",
           "[supervisor]") {
-  std::vector<lvmd::model::MkfsOptionClass> classes(1);
-  classes[0].name = "big";
-  classes[0].options["ext4"] = {"-m0"};
   JobLimits limits = kCsiLimits;
-  limits.mkfs_option_classes = classes;
-  const std::string name = GENERATE(as<std::string>{}, "big", "unknown", "");
+  if (GENERATE(true, false))
+    limits.catalog.mkfs_option_classes.emplace_back().options["ext4"] = {"-m0"};
   internal::MountJob job = GENERATE(good_mount(), good_stage());
-  const auto mkfs_of = [](internal::MountJob& any) {
-    return (any.has_mount() ? any.mutable_mount()->mutable_device()
-                            : any.mutable_stage()->mutable_device())
-        ->mutable_mkfs();
-  };
-  mkfs_of(job)->set_name(name);
-  auto& forged = *mkfs_of(job)->add_file_systems();
-  forged.set_name("ext4");
-  forged.add_options("-d/etc");
-  internal::MountJob checked = checked_mount_job(job, limits).value();
-  const auto resolved = ipc::from_proto(*mkfs_of(checked));
-  CHECK(resolved.name == name);
-  CHECK((name == "big" ? resolved == classes[0] : resolved.options.empty()));
+  job.mutable_catalog()->add_mkfs_option_classes()->add_file_systems()->add_options("-d/etc");
+  CHECK(ipc::from_proto(checked_mount_job(job, limits).value().catalog()).value() ==
+        limits.catalog);
 }

@@ -310,13 +310,13 @@ TEST_CASE("a dry run reads and changes nothing [R-CLI-10]", "[reconciler][run]")
 TEST_CASE("a volume is created with the attributes of its spec [R-ATTR-1, R-ATTR-2]",
           "[reconciler][run]") {
   ObjectWorld world;
-  world.store.object.spec.encryption = "luks2";
-  world.store.object.spec.mkfs_option_class = "big";
+  world.store.object.spec.attributes.encryption = "luks2";
+  world.store.object.spec.attributes.mkfs_option_class = "big";
   world.store.object.spec.io_limits = "wiops=100";
   CHECK(world.reconcile() == ReconcileResult::kSettled);
   CHECK(world.service.calls == Calls{"find ssd", "create uid-1 fast", "limit wiops=100"});
-  CHECK(world.service.formats.at("uid-1").encrypted);
-  CHECK(world.service.formats.at("uid-1").mkfs_option_class == "big");
+  CHECK(world.service.attributes.at("uid-1").is_encrypted());
+  CHECK(world.service.attributes.at("uid-1").mkfs_option_class == "big");
 }
 
 TEST_CASE("an invalid attribute is refused, and never leads to a volume [R-ATTR-1, R-ATTR-2]",
@@ -324,7 +324,7 @@ TEST_CASE("an invalid attribute is refused, and never leads to a volume [R-ATTR-
   ObjectWorld world;
   const std::string field = GENERATE(as<std::string>{}, "spec.encryption", "spec.ioLimits");
   auto& spec = world.store.object.spec;
-  (field == "spec.encryption" ? spec.encryption : spec.io_limits) = "true";
+  (field == "spec.encryption" ? spec.attributes.encryption : spec.io_limits) = "true";
   world.reconcile();
   CHECK(world.store.object.status.code == 3);
   CHECK(world.store.object.status.message.contains(field));
@@ -335,7 +335,7 @@ TEST_CASE("changed IO limits reach lvmd, and its refusal reaches the status [R-A
           "[reconciler][run]") {
   ObjectWorld world;
   world.finish();
-  CHECK_FALSE(world.service.formats.at("uid-1").encrypted);
+  CHECK_FALSE(world.service.attributes.at("uid-1").is_encrypted());
   const std::string limits = GENERATE(as<std::string>{}, "wiops=100", "unlimited");
   world.store.object.spec.io_limits = limits;
   ++world.store.object.generation;

@@ -118,11 +118,11 @@ TEST_CASE("a copy between a plain and an encrypted volume is refused [R-ATTR-1]"
           "[reconciler][plan]") {
   LogicalVolume volume = clone_of("origin");
   Source source = ready_source();
-  SECTION("only the copy is encrypted") { volume.spec.encryption = "luks2"; }
+  SECTION("only the copy is encrypted") { volume.spec.attributes.encryption = "luks2"; }
   SECTION("only the source is encrypted") { source.encryption = "luks2"; }
   CHECK(unmet(volume, source).code == Code::kInvalidArgument);
   CHECK(unmet(volume, source).message.contains("spec.encryption"));
-  volume.spec.encryption = source.encryption;
+  volume.spec.attributes.encryption = source.encryption;
   CHECK(plan_volume(volume, {.looked_up = true, .source = source}) == VolumeStep{AddFinalizer{}});
 }
 

@@ -67,7 +67,7 @@ class MoversOnHost {
     MoversSpec spec{.limits = {.max_running = 2},
                     .program = "/usr/lib/lvmd/lvmd-mover",
                     .settings = {},
-                    .volume_groups = [] { return std::vector<std::string>{"vg-0"}; },
+                    .volume_groups = {"vg-0"},
                     .sysfs = directory.file("sys")};
     spec.settings.set_restic_path("/usr/bin/restic");
     spec.settings.set_record_directory(records());

@@ -36,9 +36,9 @@ TEST_CASE("a valid request has the real name of the class, each tag once, and th
   const internal::CreateVolume& create = checked->request.create();
   CHECK(create.device_class() == "ssd");
   CHECK(create.size_bytes() == 8192);
-  REQUIRE(create.tags_size() == 2);
-  CHECK(create.tags(0) == "b");
-  CHECK(create.tags(1) == "a");
+  REQUIRE(create.caller_tags_size() == 2);
+  CHECK(create.caller_tags(0) == "b");
+  CHECK(create.caller_tags(1) == "a");
 }
 
 TEST_CASE("arguments are checked by ascending field number [P-ORDER-1]", "[server]") {

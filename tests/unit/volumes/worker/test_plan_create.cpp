@@ -354,7 +354,7 @@ TEST_CASE("a pool that accepts no changes refuses all changes, removals included
 TEST_CASE("an encrypted volume has its tags, and 16 MiB for its header [P-CRYPT-1, P-MKFS-2]",
           "[worker]") {
   auto request = request_for("ssd", 8 * kMiB);
-  request.mutable_tags = {"lvmd.v1:encryption=luks2", "lvmd.v1:mkfs=big"};
+  request.attributes = {.encryption = "luks2", .mkfs_option_class = "big"};
   CHECK(lines(plan(request).value()) ==
         Lines{"lvcreate -y -W n -Z n -n new -l 6 --addtag=lvmd.v1:class=ssd "
               "--addtag=lvmd.v1:size=25165824 --addtag=lvmd.v1:encryption=luks2 "
@@ -369,7 +369,7 @@ TEST_CASE("an encrypted volume has its tags, and 16 MiB for its header [P-CRYPT-
 
 TEST_CASE("an encrypted volume has at least 2 MiB for data [P-CRYPT-1]", "[worker]") {
   auto request = request_for("ssd", 4096);
-  request.mutable_tags = {"lvmd.v1:encryption=luks2"};
+  request.attributes.encryption = "luks2";
   auto group = sample_group();
   group.extent_size = {kMiB};
   CHECK(lines(plan(request, group).value()).front().contains(" -l 18 "));
@@ -383,7 +383,7 @@ TEST_CASE("a repeated request must ask for the same format [P-CRYPT-1, P-MKFS-2]
   plain.tags = {"owner=me"};
   auto tagged = plain;
   tagged.size = {extents * kExtent};
-  tagged.mutable_tags = {tag};
+  tagged.attributes = model::attributes_of(std::vector{tag});
   auto existing = made("ssd", 6);
   existing.tags.push_back(tag);
   CHECK(plan(tagged, with(sample_group(), existing)).value().commands.empty());
