@@ -23,8 +23,9 @@ void keep(std::string_view key, Value& value, const Value& running,
 }
 
 template <typename Class>
-void compare(const std::vector<Class>& before, const std::vector<Class>& after,
-             std::vector<std::string>& changes) {
+void compare(std::string_view title, const std::vector<Class>& before,
+             const std::vector<Class>& after, std::vector<std::string>& sections) {
+  std::vector<std::string> changes;
   for (const Class& now : after) {
     const auto found = std::ranges::find(before, now.name, &Class::name);
     if (found == before.end())
@@ -35,6 +36,7 @@ void compare(const std::vector<Class>& before, const std::vector<Class>& after,
   for (const Class& old : before)
     if (std::ranges::find(after, old.name, &Class::name) == after.end())
       changes.push_back(fmt::format("{} removed", old.name));
+  if (!changes.empty()) sections.push_back(fmt::format("{}: {}", title, fmt::join(changes, ", ")));
 }
 
 }  // namespace
@@ -58,22 +60,14 @@ Result<Reload> reload_config(const std::string& path, const Config& running) {
 }
 
 std::string describe_change(const model::ClassCatalog& before, const model::ClassCatalog& after) {
-  std::vector<std::string> devices;
-  compare(before.device_classes, after.device_classes, devices);
-  std::vector<std::string> options;
-  compare(before.option_classes, after.option_classes, options);
+  std::vector<std::string> sections;
+  compare("device classes", before.device_classes, after.device_classes, sections);
+  compare("lvcreate-option-classes", before.option_classes, after.option_classes, sections);
   if (before.mkfs_option_classes != after.mkfs_option_classes ||
       before.io_cgroups != after.io_cgroups)
-    if (devices.empty() && options.empty())
-      return "mkfs-option-classes or io-limit-cgroups changed";
-  if (devices.empty() && options.empty())
-    return before == after ? "no class changed" : "the order of the classes changed";
-  std::string text;
-  if (!devices.empty()) text += fmt::format("device classes: {}", fmt::join(devices, ", "));
-  if (!options.empty())
-    text += fmt::format("{}lvcreate-option-classes: {}", text.empty() ? "" : "; ",
-                        fmt::join(options, ", "));
-  return text;
+    sections.emplace_back("mkfs-option-classes or io-limit-cgroups changed");
+  if (!sections.empty()) return fmt::format("{}", fmt::join(sections, "; "));
+  return before == after ? "no class changed" : "the order of the classes changed";
 }
 
 }  // namespace lvmd::config

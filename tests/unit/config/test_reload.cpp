@@ -33,13 +33,15 @@ TEST_CASE("a reload applies the classes of the file [P-RELOAD-1]", "[config]") {
   const std::string path = directory.write("lvmd.yaml", R"(device-classes:
   - {name: ssd, volume-group: vg0, default: true, spare-gb: 1}
   - {name: new, volume-group: vg2, spare-gb: 0}
+mkfs-option-classes: [{name: big, ext4: [-m0]}]
 )");
   const auto reload = reload_config(path, running());
   REQUIRE(reload);
   CHECK(reload->warnings.empty());
   CHECK(reload->config.volume_groups() == std::vector<std::string>{"vg0", "vg2"});
   CHECK(describe_change(running().catalog, reload->config.catalog) ==
-        "device classes: ssd changed, new added, old removed");
+        "device classes: ssd changed, new added, old removed; "
+        "mkfs-option-classes or io-limit-cgroups changed");
 }
 
 TEST_CASE(
