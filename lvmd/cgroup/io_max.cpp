@@ -8,7 +8,7 @@
 
 #include "lib/base/files.hpp"
 #include "lib/base/unique_fd.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::cgroup {
 namespace {

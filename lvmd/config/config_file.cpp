@@ -19,8 +19,8 @@
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/config/device_class_reader.hpp"
 #include "lvmd/config/findings.hpp"
-#include "lvmd/config/mapping.hpp"
 #include "lvmd/config/node.hpp"
+#include "lvmd/config/yaml_mapping.hpp"
 #include "lvmd/filesystem/paths/mount_rules.hpp"
 
 namespace lvmd::config {
@@ -67,7 +67,7 @@ std::optional<int> line_of_second_document(const std::string& text) {
 }
 
 // Reads a list of root directories [P-CFG-50]. Reports and skips invalid ones.
-std::vector<std::string> read_roots(Mapping& mapping, std::string_view key) {
+std::vector<std::string> read_roots(YamlMapping& mapping, std::string_view key) {
   std::vector<std::string> roots;
   for (ListItem& item : mapping.items(key)) {
     const std::string& path = item.text;
@@ -99,7 +99,7 @@ constexpr std::size_t kMaxKubeletSocketPath = sizeof(sockaddr_un::sun_path) - 1;
 // Far above what a node can mount.
 constexpr std::uint64_t kMaxVolumes = 1000000;
 
-void read_name(Mapping& mapping, std::string_view key, std::size_t max, std::string& name) {
+void read_name(YamlMapping& mapping, std::string_view key, std::size_t max, std::string& name) {
   auto given = mapping.text(key);
   if (!given) return;
   if (!api::is_object_name(*given) || given->size() > max)
@@ -109,7 +109,7 @@ void read_name(Mapping& mapping, std::string_view key, std::size_t max, std::str
   name = std::move(*given);
 }
 
-void read_kubelet_root(Mapping& mapping, CsiSettings& csi) {
+void read_kubelet_root(YamlMapping& mapping, CsiSettings& csi) {
   auto given = mapping.text("kubelet-root");
   if (given && !filesystem::is_plain_path(*given))
     mapping.error("kubelet-root", fmt::format("\"{}\" must be an absolute path other than \"/\", "
@@ -124,7 +124,7 @@ void read_kubelet_root(Mapping& mapping, CsiSettings& csi) {
 }
 
 // `root` is the mapping of the whole file. Returns nullopt if it has no `csi` section.
-std::optional<CsiSettings> read_csi(Mapping& root) {
+std::optional<CsiSettings> read_csi(YamlMapping& root) {
   auto mapping = root.mapping("csi");
   if (!mapping) return std::nullopt;
   CsiSettings csi;
@@ -154,7 +154,7 @@ constexpr Range kCpuPercent{.min = 1, .max = 100000};
 constexpr Range kIoWeight{.min = 1, .max = 1000};
 constexpr Range kMaxRunning{.min = 1, .max = 64};
 
-void read_number(Mapping& mapping, std::string_view key, Range range, std::uint64_t& value) {
+void read_number(YamlMapping& mapping, std::string_view key, Range range, std::uint64_t& value) {
   const auto given = mapping.whole_number(key, range.max);
   if (!given) return;
   if (*given < range.min)
@@ -162,7 +162,7 @@ void read_number(Mapping& mapping, std::string_view key, Range range, std::uint6
   value = *given;
 }
 
-void read_program(Mapping& mapping, std::string& path) {
+void read_program(YamlMapping& mapping, std::string& path) {
   auto text = mapping.text("restic");
   if (!text) return;
   if (!text->starts_with('/') || text->ends_with('/'))
@@ -172,7 +172,7 @@ void read_program(Mapping& mapping, std::string& path) {
   path = std::move(*text);
 }
 
-TransferSettings read_transfers(Mapping& root) {
+TransferSettings read_transfers(YamlMapping& root) {
   TransferSettings transfers;
   auto mapping = root.mapping("transfers");
   if (!mapping) return transfers;
@@ -190,7 +190,7 @@ TransferSettings read_transfers(Mapping& root) {
 // sun_path without its terminating zero and without the "-ro" of the read-only socket.
 constexpr std::size_t kMaxSocketPath = sizeof(sockaddr_un::sun_path) - 1 - 3;
 
-void read_socket(Mapping& root, Config& config) {
+void read_socket(YamlMapping& root, Config& config) {
   if (auto path = root.text("socket-name"); path && !path->empty()) {
     if (!path->starts_with('/') || path->ends_with('/'))
       root.error("socket-name", fmt::format("\"{}\" must be an absolute path of a file", *path));
@@ -209,7 +209,7 @@ void read_socket(Mapping& root, Config& config) {
   }
 }
 
-void read_metrics_address(Mapping& root, Config& config) {
+void read_metrics_address(YamlMapping& root, Config& config) {
   const auto text = root.text("metrics-address");
   // An empty address disables metrics, as in TopoLVM.
   if (!text || text->empty()) return;
@@ -222,7 +222,7 @@ bool is_named_as(const std::string& program, std::string_view name) {
   return std::filesystem::path{program}.filename() == name;
 }
 
-void read_command_prefix(Mapping& root, Config& config) {
+void read_command_prefix(YamlMapping& root, Config& config) {
   std::vector<std::string> prefix;
   for (ListItem& item : root.items("lvm-command-prefix")) prefix.push_back(std::move(item.text));
   for (const std::string& word : prefix)
@@ -251,7 +251,7 @@ void read_command_prefix(Mapping& root, Config& config) {
   config.lvm_command_prefix = std::move(prefix);
 }
 
-std::vector<std::string> read_io_cgroups(Mapping& root, bool serves_kubelet) {
+std::vector<std::string> read_io_cgroups(YamlMapping& root, bool serves_kubelet) {
   if (auto given = read_roots(root, "io-limit-cgroups"); !given.empty()) return given;
   // The parent of all pods with kubelet's cgroup drivers systemd and cgroupfs.
   if (serves_kubelet) return {"/sys/fs/cgroup/kubepods.slice", "/sys/fs/cgroup/kubepods"};
@@ -265,7 +265,7 @@ Config read_config(const YAML::Node& document, Findings& findings) {
     findings.error({.line = line_of(document), .key = ""}, expected("a mapping", document));
     return config;
   }
-  Mapping root{document, {}, findings};
+  YamlMapping root{document, {}, findings};
   config.strict = root.boolean("strict").value_or(false);
   read_socket(root, config);
   read_metrics_address(root, config);

@@ -27,7 +27,7 @@ constexpr std::size_t kMaxOptionClassNameLength = 128;
 constexpr std::string_view kNameCharacters =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_+.-/=!:&#";
 
-std::string read_option_class_name(Mapping& mapping) {
+std::string read_option_class_name(YamlMapping& mapping) {
   const auto name = mapping.required_text("name");
   if (!name) return {};
   if (name->size() > kMaxOptionClassNameLength)
@@ -40,11 +40,11 @@ std::string read_option_class_name(Mapping& mapping) {
   return *name;
 }
 
-std::vector<model::MkfsOptionClass> read_mkfs_option_classes(Mapping& root) {
+std::vector<model::MkfsOptionClass> read_mkfs_option_classes(YamlMapping& root) {
   std::vector<model::MkfsOptionClass> classes;
   auto items = root.mappings("mkfs-option-classes");
   if (!items) return classes;
-  for (Mapping& item : *items) {
+  for (YamlMapping& item : *items) {
     model::MkfsOptionClass named{.name = read_option_class_name(item), .options = {}};
     for (const fs_types::FsType* const type : fs_types::all()) {
       if (!item.has(type->name)) continue;
@@ -62,11 +62,11 @@ std::vector<model::MkfsOptionClass> read_mkfs_option_classes(Mapping& root) {
   return classes;
 }
 
-std::vector<model::OptionClass> read_option_classes(Mapping& root) {
+std::vector<model::OptionClass> read_option_classes(YamlMapping& root) {
   std::vector<model::OptionClass> classes;
   auto items = root.mappings("lvcreate-option-classes");
   if (!items) return classes;
-  for (Mapping& item : *items) {
+  for (YamlMapping& item : *items) {
     model::OptionClass option_class{.name = read_option_class_name(item), .options = {}};
     std::vector<ListItem> options = read_command_arguments(item, "options");
     check_options(item, options, ClassKind::kOptionClass);
@@ -98,7 +98,7 @@ bool is_alphanumeric(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
-std::string read_class_name(Mapping& mapping) {
+std::string read_class_name(YamlMapping& mapping) {
   const auto name = mapping.required_text("name");
   if (!name) return {};
   const auto allowed = [](char c) {
@@ -116,7 +116,7 @@ std::string read_class_name(Mapping& mapping) {
 }
 
 // The same rule applies to VG and LV names.
-std::string read_lvm_name(Mapping& mapping, std::string_view key, std::string_view what) {
+std::string read_lvm_name(YamlMapping& mapping, std::string_view key, std::string_view what) {
   const auto name = mapping.required_text(key);
   if (!name) return {};
   if (const Status valid = model::check_lv_name(what, *name); !valid)
@@ -125,7 +125,7 @@ std::string read_lvm_name(Mapping& mapping, std::string_view key, std::string_vi
 }
 
 // TopoLVM's rule (?i)^[0-9]*[kmgtpebs]?$ also accepts "" and "k".
-std::string read_stripe_size(Mapping& mapping) {
+std::string read_stripe_size(YamlMapping& mapping) {
   auto size = mapping.text("stripe-size").value_or("");
   const std::size_t unit = std::min(size.find_first_not_of("0123456789"), size.size());
   const bool unit_is_valid =
@@ -142,7 +142,7 @@ std::string read_stripe_size(Mapping& mapping) {
   return size;
 }
 
-void read_layout(Mapping& mapping, DeviceClass& device_class) {
+void read_layout(YamlMapping& mapping, DeviceClass& device_class) {
   device_class.stripes =
       static_cast<std::uint32_t>(mapping.whole_number("stripe", kMaxStripes).value_or(0));
   device_class.stripe_size = read_stripe_size(mapping);
@@ -164,14 +164,14 @@ void read_layout(Mapping& mapping, DeviceClass& device_class) {
   for (ListItem& option : options) device_class.lvcreate_options.push_back(std::move(option.text));
 }
 
-bool read_is_thin(Mapping& mapping) {
+bool read_is_thin(YamlMapping& mapping) {
   const auto type = mapping.text("type").value_or("");
   if (!type.empty() && type != "thick" && type != "thin")
     mapping.error("type", fmt::format("\"{}\" must be \"thick\" or \"thin\"", type));
   return type == "thin";
 }
 
-std::optional<double> read_high_water_mark(Mapping& pool, std::string_view key) {
+std::optional<double> read_high_water_mark(YamlMapping& pool, std::string_view key) {
   const auto percent = pool.number(key);
   const bool in_range = percent && *percent > 0 && *percent <= 100;
   if (percent && !in_range)
@@ -180,7 +180,7 @@ std::optional<double> read_high_water_mark(Mapping& pool, std::string_view key) 
 }
 
 // Returns 0 if the key is missing.
-model::Bytes read_quantity(Mapping& mapping, std::string_view key, std::int64_t min) {
+model::Bytes read_quantity(YamlMapping& mapping, std::string_view key, std::int64_t min) {
   const auto text = mapping.text(key);
   if (!text) return {};
   const auto size = api::parse_quantity(*text);
@@ -190,7 +190,7 @@ model::Bytes read_quantity(Mapping& mapping, std::string_view key, std::int64_t 
   return {};
 }
 
-std::optional<model::Autoextend> read_autoextend(Mapping& pool) {
+std::optional<model::Autoextend> read_autoextend(YamlMapping& pool) {
   constexpr std::int64_t kMinSize = 1 << 20;
   auto mapping = pool.mapping("autoextend");
   if (!mapping) return std::nullopt;
@@ -215,7 +215,7 @@ std::optional<model::Autoextend> read_autoextend(Mapping& pool) {
   return settings;
 }
 
-void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
+void read_thin_pool(YamlMapping& mapping, DeviceClass& device_class) {
   const bool is_thin = read_is_thin(mapping);
   const bool is_given = mapping.has("thin-pool");
   if (is_thin && !is_given) mapping.error("thin-pool", "is required because type is thin");
@@ -239,7 +239,7 @@ void read_thin_pool(Mapping& mapping, DeviceClass& device_class) {
   pool->report_unknown_keys();
 }
 
-void read_spare(Mapping& mapping, DeviceClass& device_class) {
+void read_spare(YamlMapping& mapping, DeviceClass& device_class) {
   const auto spare = mapping.whole_number("spare-gb", kMaxSpareGib);
   // TopoLVM's default does not limit thin volumes either.
   if (spare || device_class.is_thin())
@@ -258,7 +258,7 @@ void read_spare(Mapping& mapping, DeviceClass& device_class) {
                     *spare));
 }
 
-void read_erase(Mapping& mapping, DeviceClass& device_class) {
+void read_erase(YamlMapping& mapping, DeviceClass& device_class) {
   const std::string text = mapping.text("erase").value_or("none");
   if (const auto erase = model::parse_erase(text))
     device_class.erase = *erase;
@@ -270,7 +270,7 @@ void read_erase(Mapping& mapping, DeviceClass& device_class) {
   }
 }
 
-DeviceClass read_device_class(Mapping& mapping) {
+DeviceClass read_device_class(YamlMapping& mapping) {
   DeviceClass device_class;
   device_class.name = read_class_name(mapping);
   device_class.volume_group = read_lvm_name(mapping, "volume-group", "volume group");
@@ -288,7 +288,7 @@ std::string pool_name(const DeviceClass& device_class) {
 }
 
 // Reports values that the class of `mapping` must not share with an earlier class.
-void check_unique(const Mapping& mapping, const DeviceClass& device_class,
+void check_unique(const YamlMapping& mapping, const DeviceClass& device_class,
                   const DeviceClass& earlier) {
   if (device_class.name == earlier.name && !device_class.name.empty())
     mapping.error("name", fmt::format("\"{}\" is the name of two device classes", earlier.name));
@@ -307,12 +307,12 @@ void check_unique(const Mapping& mapping, const DeviceClass& device_class,
                               device_class.volume_group, pool_name(device_class), earlier.name));
 }
 
-std::vector<DeviceClass> read_device_classes(Mapping& root) {
+std::vector<DeviceClass> read_device_classes(YamlMapping& root) {
   std::vector<DeviceClass> classes;
   auto items = root.mappings("device-classes");
   if (items && items->empty()) root.error("device-classes", "at least one is required");
   if (!items) return classes;
-  for (Mapping& item : *items) {
+  for (YamlMapping& item : *items) {
     DeviceClass device_class = read_device_class(item);
     if (root.has("csi") && !device_class.is_thin() && !item.has("erase"))
       item.advice("erase",
@@ -326,7 +326,7 @@ std::vector<DeviceClass> read_device_classes(Mapping& root) {
 
 }  // namespace
 
-model::ClassCatalog read_catalog(Mapping& root) {
+model::ClassCatalog read_catalog(YamlMapping& root) {
   return {.device_classes = read_device_classes(root),
           .option_classes = read_option_classes(root),
           .mkfs_option_classes = read_mkfs_option_classes(root)};

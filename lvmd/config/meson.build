@@ -5,11 +5,11 @@ config = static_library(
   'config_file.cpp',
   'device_class_reader.cpp',
   'findings.cpp',
-  'mapping.cpp',
   'metrics_address.cpp',
   'node.cpp',
   'option_rules.cpp',
   'reload.cpp',
+  'yaml_mapping.cpp',
   dependencies: config_deps,
   kwargs: module_options,
 )

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "lvmd/model/lvcreate_arguments.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::config {
 Status check_command_argument(std::string_view argument) {
@@ -28,7 +28,7 @@ Status check_command_argument(std::string_view argument) {
   return {};
 }
 
-std::vector<ListItem> read_command_arguments(Mapping& mapping, std::string_view key) {
+std::vector<ListItem> read_command_arguments(YamlMapping& mapping, std::string_view key) {
   std::vector<ListItem> items = mapping.items(key);
   for (const ListItem& item : items)
     if (const Status valid = check_command_argument(item.text); !valid)
@@ -105,8 +105,8 @@ std::optional<std::string_view> refused_value(const LvcreateArgument& argument, 
   return std::nullopt;
 }
 
-void check_option(const Mapping& mapping, const ListItem& item, const LvcreateArgument& argument,
-                  ClassKind target) {
+void check_option(const YamlMapping& mapping, const ListItem& item,
+                  const LvcreateArgument& argument, ClassKind target) {
   if (const Rule* const refused = find_rule(kRefused, argument.option))
     mapping.error(item, fmt::format("{} (--{}) {}", item.text, argument.option, refused->reason));
   else if (const auto reason = refused_value(argument, target))
@@ -116,7 +116,7 @@ void check_option(const Mapping& mapping, const ListItem& item, const LvcreateAr
                     fmt::format("{} (--{}) {}", item.text, argument.option, doubtful->reason));
 }
 
-void check_operand(const Mapping& mapping, const ListItem& item, ClassKind target) {
+void check_operand(const YamlMapping& mapping, const ListItem& item, ClassKind target) {
   if (target == ClassKind::kThinClass)
     mapping.error(item,
                   fmt::format("{} is not an option, and thin volumes accept no PVs", item.text));
@@ -134,7 +134,8 @@ std::vector<std::string> texts(const std::vector<ListItem>& items) {
 
 }  // namespace
 
-void check_options(const Mapping& mapping, const std::vector<ListItem>& items, ClassKind target) {
+void check_options(const YamlMapping& mapping, const std::vector<ListItem>& items,
+                   ClassKind target) {
   const std::vector<std::string> arguments = texts(items);
   for (const LvcreateArgument& parsed : model::parse_lvcreate_arguments(arguments)) {
     const ListItem& item = items[parsed.index];

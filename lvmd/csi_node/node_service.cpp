@@ -7,7 +7,7 @@
 #include "csi.pb.h"
 #include "lib/base/reason.hpp"
 #include "lvmd/csi_node/volume_health.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/mounts/service/content_record.hpp"
 #include "lvmd/mounts/service/mount_checks.hpp"
 #include "lvmd/server/rpc.hpp"

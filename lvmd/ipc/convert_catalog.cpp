@@ -5,7 +5,7 @@
 
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/model/erasure.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::ipc {
 namespace {

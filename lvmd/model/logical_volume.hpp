@@ -97,7 +97,7 @@ struct LogicalVolume {
   std::uint32_t stripes = 1;
   // For a COW snapshot: the size of its origin, which is the size of the device.
   Bytes size;
-  // All tags, including those that lvmd adds for its own use (see ownership.hpp).
+  // All tags, including those that lvmd adds for its own use (see tags.hpp).
   std::vector<std::string> tags;
   // The thin pool of a thin volume; otherwise empty.
   std::string pool;

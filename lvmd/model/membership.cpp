@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "lvmd/model/erasure.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::model {
 
@@ -32,7 +32,7 @@ bool is_object_uid(std::string_view name) {
 }
 
 bool is_managed(const LogicalVolume& lv) {
-  return ownership_of(lv.tags).has_value() || is_object_uid(lv.name);
+  return creation_of(lv.tags).has_value() || is_object_uid(lv.name);
 }
 
 Status check_access(Caller caller, const LogicalVolume& lv) {

@@ -7,7 +7,7 @@
 
 #include "lib/base/reason.hpp"
 #include "lvmd/model/erasure.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::model {
 namespace {

@@ -50,7 +50,7 @@ struct VolumeName {
 // Checks that LVM accepts the characters and the length of the tag [P-NAME-4].
 [[nodiscard]] Status check_lvm_tag(std::string_view field, std::string_view tag);
 
-// Like check_lvm_tag(), but also rejects lvmd's private tags (ownership.hpp) [P-NAME-4, P-NAME-5].
+// Like check_lvm_tag(), but also rejects lvmd's private tags (tags.hpp) [P-NAME-4, P-NAME-5].
 [[nodiscard]] Status check_caller_tag(std::string_view field, std::string_view tag);
 
 // Checks the id of a transfer, which is a job such as a backup or a restore [P-XFER-1].

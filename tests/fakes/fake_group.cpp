@@ -7,7 +7,7 @@
 
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::fakes {
 namespace {
@@ -34,7 +34,7 @@ std::string attributes(const LogicalVolume& lv) {
 
 // The request's fields, in the order in which differences are reported.
 struct Spec {
-  model::Ownership ownership;
+  model::CreationRecord creation;
   std::set<std::string> tags;
   // A snapshot request of size 0 matches any size.
   bool any_size = false;
@@ -46,8 +46,9 @@ std::unexpected<Error> differs(const LogicalVolume& lv, std::string_view field,
               lv.path, field, found, want);
 }
 
-Status compare_tagged(const LogicalVolume& lv, const model::Ownership& found, const Spec& spec) {
-  const model::Ownership& want = spec.ownership;
+Status compare_tagged(const LogicalVolume& lv, const model::CreationRecord& found,
+                      const Spec& spec) {
+  const model::CreationRecord& want = spec.creation;
   if (found.device_class != want.device_class)
     return differs(lv, "device_class", want.device_class, found.device_class);
   const std::vector<std::string> tags = model::caller_tags(lv.tags);
@@ -68,12 +69,12 @@ Status compare_tagged(const LogicalVolume& lv, const model::Ownership& found, co
 Status compare_untagged(const LogicalVolume& lv, const model::DeviceClass& device_class,
                         const Spec& spec) {
   if (!belongs_to(lv, device_class)) return differs(lv, "device_class", device_class.name, "none");
-  if (lv.origin != spec.ownership.source)
-    return differs(lv, "source_volume", spec.ownership.source, lv.origin);
-  if (lv.writable == (spec.ownership.access_type == "ro"))
-    return differs(lv, "access_type", spec.ownership.access_type, lv.attr);
-  if (!spec.any_size && lv.size != spec.ownership.size)
-    return differs(lv, "size_bytes", fmt::format("{}", spec.ownership.size.value),
+  if (lv.origin != spec.creation.source)
+    return differs(lv, "source_volume", spec.creation.source, lv.origin);
+  if (lv.writable == (spec.creation.access_type == "ro"))
+    return differs(lv, "access_type", spec.creation.access_type, lv.attr);
+  if (!spec.any_size && lv.size != spec.creation.size)
+    return differs(lv, "size_bytes", fmt::format("{}", spec.creation.size.value),
                    fmt::format("{}", lv.size.value));
   return {};
 }
@@ -81,7 +82,7 @@ Status compare_untagged(const LogicalVolume& lv, const model::DeviceClass& devic
 template <typename Request>
 std::vector<std::string> tags_of(const Request& request, const Spec& spec) {
   std::vector<std::string> tags{request.caller_tags().begin(), request.caller_tags().end()};
-  std::ranges::move(model::to_tags(spec.ownership), std::back_inserter(tags));
+  std::ranges::move(model::to_tags(spec.creation), std::back_inserter(tags));
   tags.insert(tags.end(), request.mutable_tags().begin(), request.mutable_tags().end());
   return tags;
 }
@@ -89,7 +90,7 @@ std::vector<std::string> tags_of(const Request& request, const Spec& spec) {
 Status compare(const LogicalVolume& lv, const model::DeviceClass& device_class, const Spec& spec) {
   if (lv.role == LvRole::kThinPool || lv.role == LvRole::kInternal)
     return fail(Code::kAlreadyExists, "the name {} is taken by a thin pool", lv.path);
-  if (const auto found = model::ownership_of(lv.tags)) return compare_tagged(lv, *found, spec);
+  if (const auto found = model::creation_of(lv.tags)) return compare_tagged(lv, *found, spec);
   return compare_untagged(lv, device_class, spec);
 }
 
@@ -198,11 +199,11 @@ Result<std::optional<LogicalVolume>> FakeGroup::create(const internal::CreateVol
   const bool striped = !target.is_thin() && request.option_class().empty() && target.stripes > 1;
   const std::uint32_t stripes = striped ? target.stripes : 1;
   const Bytes size = rounded(request.size_bytes(), stripes);
-  const Spec spec{.ownership = {.device_class = target.name,
-                                .size = size,
-                                .option_class = request.option_class(),
-                                .source = {},
-                                .access_type = {}},
+  const Spec spec{.creation = {.device_class = target.name,
+                               .size = size,
+                               .option_class = request.option_class(),
+                               .source = {},
+                               .access_type = {}},
                   .tags = {request.caller_tags().begin(), request.caller_tags().end()}};
   if (const LogicalVolume* const present = find(request.name())) {
     if (const auto same = compare(*present, target, spec); !same)
@@ -232,11 +233,11 @@ Result<std::optional<LogicalVolume>> FakeGroup::snapshot(const internal::CreateS
   if (!device_class) return std::unexpected(device_class.error());
   const model::DeviceClass& target = **device_class;
   const LogicalVolume* const source = find(request.source());
-  Spec spec{.ownership = {.device_class = target.name,
-                          .size = rounded(request.size_bytes(), 1),
-                          .option_class = {},
-                          .source = request.source(),
-                          .access_type = request.access_type()},
+  Spec spec{.creation = {.device_class = target.name,
+                         .size = rounded(request.size_bytes(), 1),
+                         .option_class = {},
+                         .source = request.source(),
+                         .access_type = request.access_type()},
             .tags = {request.caller_tags().begin(), request.caller_tags().end()},
             .any_size = request.size_bytes() == 0};
   if (const LogicalVolume* const present = find(request.name())) {
@@ -253,16 +254,16 @@ Result<std::optional<LogicalVolume>> FakeGroup::snapshot(const internal::CreateS
   if (source->pool != target.thin_pool->name)
     return fail(Code::kFailedPrecondition, "source {} is in pool {}, class {} has pool {}",
                 request.source(), source->pool, target.name, target.thin_pool->name);
-  if (spec.any_size) spec.ownership.size = source->size;
-  if (spec.ownership.size < source->size)
+  if (spec.any_size) spec.creation.size = source->size;
+  if (spec.creation.size < source->size)
     return fail(Code::kOutOfRange, "size_bytes {} is less than the {} of source {}",
                 request.size_bytes(), source->size.value, request.source());
-  if (const auto fits = check_space(target, spec.ownership.size); !fits)
+  if (const auto fits = check_space(target, spec.creation.size); !fits)
     return std::unexpected(fits.error());
 
   LogicalVolume lv;
   lv.name = request.name();
-  lv.size = spec.ownership.size;
+  lv.size = spec.creation.size;
   lv.role = LvRole::kThin;
   lv.segment_type = "thin";
   lv.pool = source->pool;

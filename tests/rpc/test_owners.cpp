@@ -3,7 +3,7 @@
 
 #include "lib/base/reason.hpp"
 #include "lib/client/lvmd_client.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "lib/client/lvmd_client.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/rpc/transfer_stage.hpp"
 
@@ -50,10 +50,10 @@ class MarkStage : public TransferStage {
     }));
   }
   // The mark in the job of the last start.
-  [[nodiscard]] internal::RestoreMark job_mark() const {
+  [[nodiscard]] internal::RestoreState job_mark() const {
     const auto requests = node->movers().requests();
     REQUIRE_FALSE(requests.empty());
-    return requests.back().start().mark();
+    return requests.back().start().restore_state();
   }
   [[nodiscard]] v1::Transfer shown() {
     const auto got = client.transfer(kRestore);
@@ -82,7 +82,7 @@ TEST_CASE("a blank volume is tagged before a mover is requested [P-XFER-21]", "[
   stage.node->worker(kGroup).release();
   REQUIRE(begun.get().ok());
   CHECK(stage.marks() == std::vector<std::string>{"lvmd.v1:restore=r"});
-  CHECK(stage.job_mark() == internal::RESTORE_MARK_BEGUN);
+  CHECK(stage.job_mark() == internal::RESTORE_STATE_BEGUN);
   CHECK(stage.node->movers().requests().back().start().device().uuid().starts_with("LVM-"));
 }
 
@@ -100,7 +100,7 @@ TEST_CASE("a volume is created with the tag of its restore, in one command [P-XF
   request.set_device_class("thick");
   REQUIRE(stage.client.start_restore(request).ok());
   CHECK(stage.marks("new") == std::vector<std::string>{"lvmd.v1:restore=r"});
-  CHECK(stage.job_mark() == internal::RESTORE_MARK_BEGUN);
+  CHECK(stage.job_mark() == internal::RESTORE_STATE_BEGUN);
   // Repeated, and for another restore: an existing volume is not changed.
   CHECK(service->create(
       {.volume = volume, .size = {2 * kExtent}, .owner = "kube/1", .restore = "other"}));
@@ -185,14 +185,14 @@ TEST_CASE("a restore that failed or was cancelled is started again on its volume
   const auto again = stage.client.start_restore(restore_request());
   REQUIRE(again.ok());
   CHECK(again.response.attempt() == 2);
-  CHECK(stage.job_mark() == internal::RESTORE_MARK_BEGUN);
+  CHECK(stage.job_mark() == internal::RESTORE_STATE_BEGUN);
 }
 
 TEST_CASE("a volume that is neither blank nor tagged is not tagged [P-XFER-22]", "[rpc]") {
   MarkStage stage;
   stage.set_blank(false);
   REQUIRE(stage.client.start_restore(restore_request()).ok());
-  CHECK(stage.job_mark() == internal::RESTORE_MARK_NONE);
+  CHECK(stage.job_mark() == internal::RESTORE_STATE_NONE);
   CHECK(stage.marks().empty());
   stage.end(kRestore, v1::PHASE_SUCCEEDED);
   CHECK(stage.succeeds());
@@ -205,18 +205,18 @@ TEST_CASE("the mover learns of a completed restore from the volume's tag [P-XFER
   SECTION("the volume is no longer blank") {
     stage.set_blank(false);
     REQUIRE(stage.client.start_restore(restore_request()).ok());
-    CHECK(stage.job_mark() == internal::RESTORE_MARK_COMPLETED);
+    CHECK(stage.job_mark() == internal::RESTORE_STATE_COMPLETED);
     CHECK(stage.marks() == std::vector<std::string>{"lvmd.v1:restored=r"});
   }
   SECTION("another restore") {
     stage.set_blank(false);
     REQUIRE(stage.client.start_restore(restore_request("other")).ok());
-    CHECK(stage.job_mark() == internal::RESTORE_MARK_NONE);
+    CHECK(stage.job_mark() == internal::RESTORE_STATE_NONE);
     CHECK(stage.marks() == std::vector<std::string>{"lvmd.v1:restored=r"});
   }
   SECTION("the volume is blank again") {
     REQUIRE(stage.client.start_restore(restore_request("other")).ok());
-    CHECK(stage.job_mark() == internal::RESTORE_MARK_BEGUN);
+    CHECK(stage.job_mark() == internal::RESTORE_STATE_BEGUN);
     CHECK(stage.marks() == std::vector<std::string>{"lvmd.v1:restore=other"});
   }
 }

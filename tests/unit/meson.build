@@ -25,7 +25,7 @@ unit_sources = files(
   'model/test_metadata_space.cpp',
   'model/test_mount_rules.cpp',
   'model/test_names.cpp',
-  'model/test_ownership.cpp',
+  'model/test_tags.cpp',
   'model/test_pool_health.cpp',
   'model/test_redundancy.cpp',
   'model/test_units.cpp',

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lvmd/lvm/devmapper/mapping.hpp"
+#include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::devmapper {
@@ -70,7 +70,7 @@ Result<std::vector<std::string>> resume_volumes(std::string_view vg_name, std::s
   }
   std::vector<std::string> resumed = std::move(resumer).resumed();
   for (const std::string& volume : volumes) {
-    ASSIGN_OR_RETURN(const auto mapping, Mapping::find(vg_name, volume));
+    ASSIGN_OR_RETURN(const auto mapping, CryptMapping::find(vg_name, volume));
     if (!mapping || !mapping->state().suspended || !mapping->state().live_table) continue;
     RETURN_IF_ERROR(mapping->resume());
     resumed.push_back(model::mapping_name(vg_name, volume));

@@ -1,11 +1,11 @@
 devmapper_deps = [model_dep, libdevmapper_dep]
 devmapper = static_library(
   'devmapper',
+  'crypt_mapping.cpp',
   'device_mapper.cpp',
   'device_name.cpp',
   'dm_control.cpp',
   'group_devices.cpp',
-  'mapping.cpp',
   'pv_watch.cpp',
   'target_status.cpp',
   'uevent_listener.cpp',

@@ -10,7 +10,7 @@
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/filesystem/content/signatures.hpp"
-#include "lvmd/lvm/devmapper/mapping.hpp"
+#include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 #include "lvmd/mounts/mounter/luks.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
@@ -43,7 +43,7 @@ Result<bool> is_new(const OpenVolume& lv) {
   return !not_blank;
 }
 
-Status remove_mapping(const devmapper::Mapping& mapping, std::string_view volume) {
+Status remove_mapping(const devmapper::CryptMapping& mapping, std::string_view volume) {
   ASSIGN_OR_RETURN(const bool removed, mapping.remove());
   if (removed) return {};
   return fail(Code::kFailedPrecondition,
@@ -83,7 +83,8 @@ Failure never_used(const OpenVolume& lv) {
 
 Status unlock(const internal::VolumeDevice& device, std::string_view passphrase, bool may_format) {
   ASSIGN_OR_RETURN(const auto lv, open_and_lock(device));
-  ASSIGN_OR_RETURN(auto mapping, devmapper::Mapping::find(device.volume_group(), device.name()));
+  ASSIGN_OR_RETURN(auto mapping,
+                   devmapper::CryptMapping::find(device.volume_group(), device.name()));
   ASSIGN_OR_RETURN(const bool needs_header, is_new(lv));
   // A killed mounter has left this mapping.
   if (mapping && (needs_header || !mapping->state().live_table))
@@ -112,7 +113,7 @@ Status expand_mapping(const internal::VolumeDevice& device) {
   if (inner + kLuksHeaderBytes >= outer) return {};
   failpoint("mounter.resize");
   ASSIGN_OR_RETURN(const auto mapping,
-                   devmapper::Mapping::find(device.volume_group(), device.name()));
+                   devmapper::CryptMapping::find(device.volume_group(), device.name()));
   if (!mapping) return {};
   // The resize would resume a mapping that a flusher or an administrator has suspended.
   if (mapping->state().suspended)
@@ -131,7 +132,7 @@ Status close_mapping(std::string_view volume_group, std::string_view name) {
     if (!volume || volume->volume != name ||
         (!volume_group.empty() && volume->volume_group != volume_group))
       continue;
-    ASSIGN_OR_RETURN(const auto mapping, devmapper::Mapping::find(volume->volume_group, name));
+    ASSIGN_OR_RETURN(const auto mapping, devmapper::CryptMapping::find(volume->volume_group, name));
     if (!mapping) continue;
     const filesystem::DeviceNumber number{.major = mapping->state().major,
                                           .minor = mapping->state().minor};

@@ -4,7 +4,7 @@
 
 #include "lib/base/log.hpp"
 #include "lvmd/filesystem/mount_table/mount_table.hpp"
-#include "lvmd/lvm/devmapper/mapping.hpp"
+#include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 
 namespace lvmd::mounts::mounter {
 namespace {
@@ -40,7 +40,7 @@ Status Unthrottled::lift() {
 
 Status Unthrottled::restore() {
   ASSIGN_OR_RETURN(const auto mapping,
-                   devmapper::Mapping::find(volume_.volume_group, volume_.volume));
+                   devmapper::CryptMapping::find(volume_.volume_group, volume_.volume));
   if (mapping && mapping->state().live_table)
     return lifted_.restore(
         filesystem::to_dev_t({.major = mapping->state().major, .minor = mapping->state().minor}));

@@ -15,7 +15,7 @@
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
-#include "lvmd/lvm/devmapper/mapping.hpp"
+#include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 #include "lvmd/lvm/devmapper/write_errors.hpp"
 
 namespace lvmd::mounts::mounter {
@@ -109,7 +109,7 @@ Result<OpenVolume> open_volume(const internal::VolumeDevice& device) {
   ASSIGN_OR_RETURN(auto volume, open_logical_volume(device));
   if (!device.encrypted()) return volume;
   ASSIGN_OR_RETURN(const auto mapping,
-                   devmapper::Mapping::find(device.volume_group(), device.name()));
+                   devmapper::CryptMapping::find(device.volume_group(), device.name()));
   if (!mapping || !mapping->state().live_table)
     return fail(Code::kFailedPrecondition,
                 "encrypted volume {} is not open: stage or mount it with its passphrase",

@@ -12,7 +12,7 @@
 #include "lvmd/filesystem/mount_table/mount_table.hpp"
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::mounts::mounter {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "lib/base/log.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::mounts {
 namespace {

@@ -90,7 +90,7 @@ StepResult<Source> inspect_volume(const internal::MoverJob& job) {
                               backup ? "is writable: back up a read-only snapshot of it"
                                      : "is read-only: restore onto a writable volume"));
   const internal::VolumeDevice& device = job.device();
-  const bool writes = job.mark() == internal::RESTORE_MARK_BEGUN;
+  const bool writes = job.restore_state() == internal::RESTORE_STATE_BEGUN;
   // What a pod may have written to the device is neither probed nor mounted [P-XFER-26].
   if (!writes && device.mode() == internal::VolumeDevice::BLOCK) {
     source.contents.not_blank_reason = "it has been used as a raw block device";
@@ -140,7 +140,8 @@ StepResult<bool> enter(const internal::MoverJob& job, const Source& source,
 StepResult<void> do_operation(const internal::MoverJob& job, Supervision& supervision) {
   // The volume's tag shows that the restore is complete [P-XFER-22]. The volume may be in use, and
   // its backup may no longer exist.
-  if (job.operation() == v1::OPERATION_RESTORE && job.mark() == internal::RESTORE_MARK_COMPLETED)
+  if (job.operation() == v1::OPERATION_RESTORE &&
+      job.restore_state() == internal::RESTORE_STATE_COMPLETED)
     return {};
   Source source;
   if (transfers::needs_volume(job.operation())) {

@@ -234,7 +234,7 @@ StepResult<void> restore(const Task& task) {
   task.transfer().set_block_volume(tags.block_volume);
   RETURN_IF_ERROR(check_encryption(task, tags));
   RETURN_IF_ERROR(check_size(task, tags));
-  if (task.job.mark() != internal::RESTORE_MARK_BEGUN)
+  if (task.job.restore_state() != internal::RESTORE_STATE_BEGUN)
     return verify_untagged_volume(task, snapshot, tags);
   RETURN_IF_ERROR(erase_earlier_attempt(task, tags.mode));
   if (tags.mode == v1::MODE_BLOCKS) return restore_blocks(task, snapshot.id);

@@ -88,9 +88,9 @@ bool is_snapshot_id(std::string_view id) {
 }
 
 Status check_restore(const internal::MoverJob& job) {
-  if (!internal::RestoreMark_IsValid(job.mark()))
-    return fail(Code::kInvalidArgument, "the restore state {} in the field mark is unknown",
-                static_cast<int>(job.mark()));
+  if (!internal::RestoreState_IsValid(job.restore_state()))
+    return fail(Code::kInvalidArgument, "the restore state {} is unknown",
+                static_cast<int>(job.restore_state()));
   if (job.snapshot_id().empty() == job.backup_id().empty())
     return fail(Code::kInvalidArgument, "exactly one of snapshot_id and backup_id must be set");
   if (!job.backup_id().empty()) return model::check_transfer_id("backup_id", job.backup_id());

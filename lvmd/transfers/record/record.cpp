@@ -82,7 +82,7 @@ std::string spec_digest(const internal::MoverJob& job) {
   spec.clear_credentials();
   spec.clear_attempt();
   spec.clear_settings();
-  spec.clear_mark();
+  spec.clear_restore_state();
   if (spec.has_device()) {
     const internal::VolumeDevice device = spec.device();
     spec.clear_device();

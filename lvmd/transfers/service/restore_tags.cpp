@@ -9,7 +9,7 @@
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/model/membership.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::transfers {
 namespace {
@@ -96,13 +96,13 @@ void RestoreTags::begin(const internal::MoverJob& job, BeginCallback done) {
       fmt::format("tagging restore {} as begun on {}/{}", job.id(), name.volume_group, name.name),
       [this, volume_group = name.volume_group, volume = name.name, id = job.id(),
        done = std::move(done)](const volumes::ChangeResult& outcome) {
-        if (outcome) return done(internal::RESTORE_MARK_BEGUN);
+        if (outcome) return done(internal::RESTORE_STATE_BEGUN);
         if (outcome.error().reason != reason::kVolumeNotBlank)
           return done(std::unexpected(describe_other(outcome.error(), volume)));
         const auto now = find_volume(backend_, {.volume_group = volume_group, .name = volume});
         if (!now) return done(std::unexpected(now.error()));
-        done(model::restore_completed(now->volume->tags) == id ? internal::RESTORE_MARK_COMPLETED
-                                                               : internal::RESTORE_MARK_NONE);
+        done(model::restore_completed(now->volume->tags) == id ? internal::RESTORE_STATE_COMPLETED
+                                                               : internal::RESTORE_STATE_NONE);
       });
 }
 

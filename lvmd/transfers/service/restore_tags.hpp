@@ -17,7 +17,7 @@ namespace lvmd::transfers {
 // receives the worker's replies.
 class RestoreTags {
  public:
-  using BeginCallback = std::function<void(const Result<internal::RestoreMark>&)>;
+  using BeginCallback = std::function<void(const Result<internal::RestoreState>&)>;
 
   // `backend` must outlive this object. Call backend.detach() before destroying this object, so
   // that no callback uses it afterwards.

@@ -129,10 +129,10 @@ void TransferControl::begin(internal::MoverJob job, Callback done) {
   }
   if (job.operation() != v1::OPERATION_RESTORE) return send_start(job);
   auto kept = std::make_shared<SecretJob>(std::move(job));
-  restore_tags_.begin(**kept, [this, key, kept](const Result<internal::RestoreMark>& mark) {
+  restore_tags_.begin(**kept, [this, key, kept](const Result<internal::RestoreState>& state) {
     failpoint("server.marked");
-    if (!mark) return finish_start(key, std::unexpected(mark.error()));
-    (*kept)->set_mark(*mark);
+    if (!state) return finish_start(key, std::unexpected(state.error()));
+    (*kept)->set_restore_state(*state);
     send_start(**kept);
   });
 }

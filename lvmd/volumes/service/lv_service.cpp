@@ -10,7 +10,7 @@
 #include "lib/base/reason.hpp"
 #include "lib/base/result.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/server/rpc.hpp"
 #include "lvmd/volumes/service/owner_service.hpp"
 #include "lvmd/volumes/service/request_checks.hpp"

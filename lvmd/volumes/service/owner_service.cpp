@@ -15,7 +15,7 @@
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/server/rpc.hpp"
 #include "lvmd/volumes/service/change_call.hpp"
 #include "lvmd/volumes/service/status_service.hpp"

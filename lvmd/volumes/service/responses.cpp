@@ -11,7 +11,7 @@
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::volumes {
 
@@ -19,12 +19,12 @@ VolumesWithoutClass find_volumes_without_class(const model::VolumeGroup& group,
                                                const model::ClassCatalog& catalog) {
   VolumesWithoutClass volumes;
   for (const model::LogicalVolume& lv : group.logical_volumes) {
-    const auto ownership = model::ownership_of(lv.tags);
+    const auto creation = model::creation_of(lv.tags);
     // A tag with an empty name would match the default class.
-    if (!ownership || ownership->device_class.empty() || model::erasure_of(lv)) continue;
-    const auto* const device_class = catalog.find_device_class(ownership->device_class);
+    if (!creation || creation->device_class.empty() || model::erasure_of(lv)) continue;
+    const auto* const device_class = catalog.find_device_class(creation->device_class);
     if (device_class == nullptr || device_class->volume_group != group.name)
-      ++volumes[ownership->device_class];
+      ++volumes[creation->device_class];
   }
   return volumes;
 }

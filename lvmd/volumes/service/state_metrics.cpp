@@ -13,7 +13,7 @@
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/health.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/service/health_tracker.hpp"
 #include "lvmd/volumes/service/responses.hpp"
 

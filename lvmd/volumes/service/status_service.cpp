@@ -8,7 +8,7 @@
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/membership.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/server/rpc.hpp"
 
 namespace lvmd::volumes {
@@ -65,7 +65,8 @@ void fill_space(v1::VolumeGroupStatus& status, const model::VolumeGroup& group,
 void add_volumes(v1::NodeStatus& node, const ReadModel::View& view,
                  const model::ClassCatalog& catalog, v1::VolumeGroupStatus* listed) {
   for (const model::LogicalVolume& lv : view.group->logical_volumes) {
-    const model::Ownership created = model::ownership_of(lv.tags).value_or(model::Ownership{});
+    const model::CreationRecord created =
+        model::creation_of(lv.tags).value_or(model::CreationRecord{});
     const auto* const device_class = class_of(catalog, *view.group, lv, created.device_class);
     if (device_class == nullptr || view.hidden->contains(lv.name)) continue;
     v1::DeviceClassStatus& totals = *node.mutable_device_classes(

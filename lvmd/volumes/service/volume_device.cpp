@@ -12,7 +12,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::volumes {
 namespace {
@@ -95,13 +95,13 @@ Result<ResolvedVolume> volume_by_handle(const model::ClassCatalog& catalog,
 namespace {
 
 // Whether the file system may have the same UUID as that of another volume [P-MOUNT-6]. The
-// ownership tag also identifies a snapshot whose source was removed, because other snapshots of it
+// creation tag also identifies a snapshot whose source was removed, because other snapshots of it
 // may exist. A cached volume is not a snapshot of its origin.
 bool is_snapshot(const model::LogicalVolume& lv) {
   if (lv.role == model::LvRole::kCowSnapshot) return true;
   if (lv.role != model::LvRole::kThin) return false;
-  const auto ownership = model::ownership_of(lv.tags);
-  return !lv.origin.empty() || (ownership && !ownership->source.empty());
+  const auto creation = model::creation_of(lv.tags);
+  return !lv.origin.empty() || (creation && !creation->source.empty());
 }
 
 }  // namespace
@@ -112,8 +112,8 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
   device.set_name(lv.name);
   device.set_writable(lv.writable);
   device.set_snapshot(is_snapshot(lv));
-  device.set_adopted(device.snapshot() || !model::ownership_of(lv.tags));
-  device.set_may_hold_old_data(lv.role == model::LvRole::kPlain && !model::ownership_of(lv.tags) &&
+  device.set_adopted(device.snapshot() || !model::creation_of(lv.tags));
+  device.set_may_hold_old_data(lv.role == model::LvRole::kPlain && !model::creation_of(lv.tags) &&
                                model::is_object_uid(lv.name));
   device.set_uuid(model::dm_device_uuid(group.id, lv.id));
   const VolumeAttributes attributes = model::attributes_of(lv.tags);

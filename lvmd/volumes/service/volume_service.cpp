@@ -2,8 +2,8 @@
 
 #include "lvmd/cgroup/io_max.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
 #include "lvmd/model/request_rules.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/service/change_call.hpp"
 #include "lvmd/volumes/service/lv_service.hpp"
 

@@ -58,7 +58,7 @@ Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) 
 }
 
 Status VolumeGroupWorker::run_commands(const Plan& plan, const model::VolumeGroup& group) {
-  const model::LogicalVolume* source = group.find(plan.intent.ownership.source);
+  const model::LogicalVolume* source = group.find(plan.intent.creation.source);
   for (const lvm::LvmCommand& command : plan.commands) {
     const Status done = source != nullptr ? take_snapshot(command, *std::exchange(source, nullptr))
                                           : executor_.run(command);
@@ -92,7 +92,7 @@ Status VolumeGroupWorker::sync_device_size(const std::string& volume, model::VgS
                       .vg_id = state.group->id,
                       .seqno = state.group->seqno,
                       .lv_id = lv->id,
-                      .ownership = {}};
+                      .creation = {}};
   RETURN_IF_ERROR(begin(intent));
   recover();
   state = group_.read();
@@ -169,9 +169,9 @@ Status VolumeGroupWorker::finish(const Intent& intent,
                 executor_.path(intent.volume), to_string(intent.kind));
   RETURN_IF_ERROR(check_kernel(*after.group, before.value_or(*lv)));
   if (!intent.hides_volume()) return {};
-  if (lv->size < intent.ownership.size)
+  if (lv->size < intent.creation.size)
     return fail(Code::kInternal, "LVM created {} with {} instead of {} bytes", lv->path,
-                lv->size.value, intent.ownership.size.value);
+                lv->size.value, intent.creation.size.value);
   return make_ready(*lv, intent, executor_);
 }
 

@@ -45,7 +45,7 @@ ChangeOutcome succeeded(std::string_view name, model::VgState state) {
 std::optional<ChangeOutcome> prepare_source(Flushes& flushes, const Intent& intent,
                                             const model::VgState& state) {
   if (intent.kind != Intent::Kind::kSnapshot) return std::nullopt;
-  const std::string& source = intent.ownership.source;
+  const std::string& source = intent.creation.source;
   const auto ready = flushes.prepare(*state.group, *state.group->find(source));
   if (!ready) return failed(ready.error(), state);
   if (*ready) return std::nullopt;
@@ -232,7 +232,7 @@ Error VolumeGroupWorker::explain(const model::VolumeGroup& group, const Plan& pl
     return fits.error();
   // LVM creates nothing in a pool that has filled since the plan.
   if (const Status space =
-          check_not_full(std::string{pool_of(catalog_, plan.intent.ownership.device_class)});
+          check_not_full(std::string{pool_of(catalog_, plan.intent.creation.device_class)});
       !space && space.error().code == Code::kResourceExhausted)
     return space.error();
   // If a test run of the command succeeds, the group has the space.
@@ -241,7 +241,7 @@ Error VolumeGroupWorker::explain(const model::VolumeGroup& group, const Plan& pl
   };
   if (plan.no_space && is_refused(plan.commands.front())) return *plan.no_space;
   if (const model::LogicalVolume* const pool =
-          group.find(pool_of(catalog_, plan.intent.ownership.device_class));
+          group.find(pool_of(catalog_, plan.intent.creation.device_class));
       pool != nullptr && pool->usage &&
       std::max(pool->usage->data_percent, pool->usage->metadata_percent) >
           group_.settings().autoextend_percent) {

@@ -1,7 +1,7 @@
 #include <string>
 #include <vector>
 
-#include "lvmd/config/mapping.hpp"
+#include "lvmd/config/yaml_mapping.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using lvmd::config::nearest_key;

@@ -11,9 +11,9 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/filesystem/content/signatures.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
+#include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
-#include "lvmd/lvm/devmapper/mapping.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 
 namespace lvmd::volumes::worker {
@@ -39,7 +39,7 @@ Failure in_use(const model::LogicalVolume& lv, const std::vector<std::string>& u
 
 Status remove_unused_mapping(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
   if (!model::attributes_of(lv.tags).is_encrypted()) return {};
-  ASSIGN_OR_RETURN(const auto mapping, devmapper::Mapping::find(group.name, lv.name));
+  ASSIGN_OR_RETURN(const auto mapping, devmapper::CryptMapping::find(group.name, lv.name));
   if (!mapping) return {};
   const model::DeviceState& device = mapping->state();
   ASSIGN_OR_RETURN(const auto users, filesystem::describe_device_uses(device.major, device.minor));

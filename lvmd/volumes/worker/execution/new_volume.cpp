@@ -22,12 +22,12 @@ Status expect_blank(const std::string& node) {
 std::optional<lvm::LvmCommand> next_step(const model::VolumeGroup& group,
                                          const model::LogicalVolume& lv, const Intent& intent) {
   const std::string path = fmt::format("{}/{}", group.name, lv.name);
-  if (intent.ownership.access_type == "ro" && lv.writable)
+  if (intent.creation.access_type == "ro" && lv.writable)
     return lvm::LvmCommand{"lvchange"}.flag("-y").option("-p", "r").operand(path);
   if (!lv.is_active()) return activate_command(path);
-  if (lv.size < intent.ownership.size)
+  if (lv.size < intent.creation.size)
     return resize_command(group.name, lv.name,
-                          {intent.ownership.size.value / group.extent_size.value},
+                          {intent.creation.size.value / group.extent_size.value},
                           /*udev_sync=*/true);
   return std::nullopt;
 }

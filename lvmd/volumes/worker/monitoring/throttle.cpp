@@ -7,9 +7,9 @@
 #include <array>
 #include <utility>
 
+#include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
-#include "lvmd/lvm/devmapper/mapping.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -98,7 +98,7 @@ Result<cgroup::LiftedLimits> Throttle::lift(const model::LogicalVolume& lv) cons
 Result<std::optional<model::DeviceState>> Throttle::mapping_of(const Limited& volume) const {
   if (volume.encrypted_name.empty()) return std::nullopt;
   ASSIGN_OR_RETURN(const auto mapping,
-                   devmapper::Mapping::find(group_name_, volume.encrypted_name));
+                   devmapper::CryptMapping::find(group_name_, volume.encrypted_name));
   if (!mapping || !mapping->state().live_table) return std::nullopt;
   return mapping->state();
 }

@@ -4,7 +4,7 @@
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -107,7 +107,7 @@ Status check_caller(model::Caller caller, const model::VolumeGroup& group, std::
       model::content_of(*origin).mode == model::VolumeMode::kBlock ||
       (model::is_object_uid(source) &&
        (model::restore_completed(origin->tags) ||
-        !model::ownership_of(origin->tags).value_or(model::Ownership{}).source.empty()));
+        !model::creation_of(origin->tags).value_or(model::CreationRecord{}).source.empty()));
   if (caller != model::Caller::kRoot && !model::is_object_uid(name) && may_have_image)
     return fail(Code::kPermissionDenied,
                 "name \"{}\" must be a UUID in lower case: the source volume {} may contain a "

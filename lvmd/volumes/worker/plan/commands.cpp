@@ -31,9 +31,9 @@ Status check_size(const model::LogicalVolume& existing, model::Bytes requested,
                  fmt::format("{}", existing.size.value));
 }
 
-Status check_owned(const model::LogicalVolume& existing, const model::Ownership& actual,
-                   const VolumeSpec& spec) {
-  const model::Ownership& requested = spec.ownership;
+Status check_tagged(const model::LogicalVolume& existing, const model::CreationRecord& actual,
+                    const VolumeSpec& spec) {
+  const model::CreationRecord& requested = spec.creation;
   if (actual.device_class != requested.device_class)
     return differs(existing, "device_class", requested.device_class, actual.device_class);
   if (actual.source != requested.source)
@@ -54,8 +54,8 @@ Status check_owned(const model::LogicalVolume& existing, const model::Ownership&
 }
 
 // For a volume that TopoLVM or an administrator created, only LVM's attributes can be compared.
-Status check_unowned(const model::LogicalVolume& existing, const VolumeSpec& spec) {
-  const model::Ownership& requested = spec.ownership;
+Status check_untagged(const model::LogicalVolume& existing, const VolumeSpec& spec) {
+  const model::CreationRecord& requested = spec.creation;
   if (existing.origin != requested.source)
     return differs(existing, "source_volume", requested.source, existing.origin);
   const std::string_view access = existing.writable ? "rw" : "ro";
@@ -80,8 +80,8 @@ Status check_identical(const model::LogicalVolume& existing, const VolumeSpec& s
   for (const AttributeKind& kind : kAttributeKinds)
     if (spec.attributes.*kind.member != actual.*kind.member)
       return differs(existing, kind.name('_'), kind.text(spec.attributes), kind.text(actual));
-  const auto ownership = model::ownership_of(existing.tags);
-  return ownership ? check_owned(existing, *ownership, spec) : check_unowned(existing, spec);
+  const auto creation = model::creation_of(existing.tags);
+  return creation ? check_tagged(existing, *creation, spec) : check_untagged(existing, spec);
 }
 
 namespace {
@@ -124,7 +124,7 @@ std::string path_of(const std::string& group, const std::string& name) {
 }
 
 void add_tags(lvm::LvmCommand& command, const VolumeSpec& spec) {
-  for (const auto& tags : {model::to_tags(spec.ownership), model::attribute_tags(spec.attributes),
+  for (const auto& tags : {model::to_tags(spec.creation), model::attribute_tags(spec.attributes),
                            spec.mutable_tags, spec.caller_tags})
     for (const std::string& tag : tags) command.assignment("--addtag", tag);
 }
@@ -197,10 +197,10 @@ lvm::LvmCommand snapshot_command(const VolumeSpec& spec, const std::string& name
   lvm::LvmCommand command{"lvcreate"};
   if (!udev_sync) command.without_udev_sync();
   command.flag("-y").flag("-s").option("-k", "n").option("-a", "y");
-  if (spec.ownership.access_type == "ro") command.option("-p", "r");
+  if (spec.creation.access_type == "ro") command.option("-p", "r");
   command.option("-n", name);
   add_tags(command, spec);
-  command.operand(path_of(spec.device_class.volume_group, spec.ownership.source));
+  command.operand(path_of(spec.device_class.volume_group, spec.creation.source));
   return command;
 }
 

@@ -11,7 +11,7 @@
 #include "lib/base/result.hpp"
 #include "lvmd/lvm/command/lvm_command.hpp"
 #include "lvmd/model/device_class.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/model/volume_group.hpp"
 
 namespace lvmd::volumes::worker {
@@ -21,7 +21,7 @@ struct VolumeSpec {
   const model::DeviceClass& device_class;
   // The requested properties that lvmd stores in the volume's tags. A size of 0 matches an existing
   // volume of any size (P-IDEM-5).
-  model::Ownership ownership;
+  model::CreationRecord creation;
   std::vector<std::string> caller_tags;
   // Tags from the lvcreate options of the device class. An existing volume need not have them,
   // because the configuration may have changed since its creation (P-IDEM-3).

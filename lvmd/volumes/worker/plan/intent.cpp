@@ -72,7 +72,7 @@ std::string_view to_string(Kind kind) {
 }
 
 bool Intent::refers_to(const model::LogicalVolume& lv) const {
-  return lv_id.empty() ? model::ownership_of(lv.tags) == ownership : lv.id == lv_id;
+  return lv_id.empty() ? model::creation_of(lv.tags) == creation : lv.id == lv_id;
 }
 
 bool Intent::is_recent(const model::VolumeGroup& group) const {
@@ -87,8 +87,8 @@ std::string to_text(const Intent& intent) {
       "{}\nkind={}\nvolume={}\nvg-id={}\nseqno={}\nlv-id={}\nclass={}\nsize={}\nopt={}\nsrc={}\n"
       "access={}\n{}{}\n",
       kFirstLine, to_string(intent.kind), intent.volume, intent.vg_id, intent.seqno, intent.lv_id,
-      intent.ownership.device_class, intent.ownership.size.value, intent.ownership.option_class,
-      intent.ownership.source, intent.ownership.access_type, erase, kLastLine);
+      intent.creation.device_class, intent.creation.size.value, intent.creation.option_class,
+      intent.creation.source, intent.creation.access_type, erase, kLastLine);
 }
 
 Result<Intent> intent_from_text(std::string_view text) {
@@ -121,11 +121,11 @@ Result<Intent> intent_from_text(std::string_view text) {
                 .vg_id = value("vg-id"),
                 .seqno = *seqno,
                 .lv_id = value("lv-id"),
-                .ownership = {.device_class = value("class"),
-                              .size = {*size},
-                              .option_class = value("opt"),
-                              .source = value("src"),
-                              .access_type = value("access")}};
+                .creation = {.device_class = value("class"),
+                             .size = {*size},
+                             .option_class = value("opt"),
+                             .source = value("src"),
+                             .access_type = value("access")}};
   const auto erase = model::parse_erase(value("erase"));
   if (!erase && !value("erase").empty()) return newer(fmt::format("erase={}", value("erase")));
   intent.erase = erase.value_or(model::Erase::kNone);

@@ -10,7 +10,7 @@
 
 #include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/model/volume_group.hpp"
 
 namespace lvmd::volumes::worker {
@@ -32,14 +32,14 @@ struct Intent {
   // The volume's UUID. Empty for a new volume.
   std::string lv_id;
   // The values of the tags that lvmd sets on a new volume. They identify it while `lv_id` is empty.
-  model::Ownership ownership;
+  model::CreationRecord creation;
   // For a removal, the `erase` setting that the device class had when the removal began.
   model::Erase erase = model::Erase::kNone;
 
   // Returns true if clients must not see the volume while the intent exists.
   [[nodiscard]] bool hides_volume() const { return kind != Kind::kResize && kind != Kind::kRemove; }
 
-  // Returns true if `lv` has the UUID `lv_id` or, if that is empty, the tags in `ownership`.
+  // Returns true if `lv` has the UUID `lv_id` or, if that is empty, the tags in `creation`.
   [[nodiscard]] bool refers_to(const model::LogicalVolume& lv) const;
   // Returns true if the volume group has had at most 100 commits since `seqno`. An older intent may
   // come from a backup of the host's disk, so lvmd must not act on it.

@@ -18,8 +18,8 @@
 #include "lvmd/model/lvcreate_arguments.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
 #include "lvmd/model/request_rules.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/worker/plan/checks.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
@@ -58,13 +58,13 @@ model::Bytes with_header(model::Bytes size, std::span<const std::string> tags) {
 }
 
 Intent intent_of(Intent::Kind kind, const model::VolumeGroup& group, const std::string& name,
-                 const model::LogicalVolume* lv, const model::Ownership& ownership) {
+                 const model::LogicalVolume* lv, const model::CreationRecord& creation) {
   return {.kind = kind,
           .volume = name,
           .vg_id = group.id,
           .seqno = group.seqno,
           .lv_id = lv == nullptr ? "" : lv->id,
-          .ownership = ownership};
+          .creation = creation};
 }
 
 // Refuses a plan with a command that LVM cannot parse, before any command runs.
@@ -98,9 +98,9 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
       with_header(request.size, attribute_tags), group.extent_size, layout.stripes);
   const model::Bytes size = model::to_bytes(extents, group.extent_size);
   const VolumeSpec spec{.device_class = device_class,
-                        .ownership = {.device_class = device_class.name,
-                                      .size = size,
-                                      .option_class = request.option_class},
+                        .creation = {.device_class = device_class.name,
+                                     .size = size,
+                                     .option_class = request.option_class},
                         .caller_tags = std::move(tags),
                         .configured_tags = tags_of(arguments),
                         .mutable_tags = request.mutable_tags,
@@ -121,10 +121,9 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
                          .extents = extents,
                          .arguments = arguments,
                          .udev_sync = needs_udev_sync(group, device_class, option_class)};
-  Plan plan{
-      .commands = {create_command(spec, volume)},
-      .intent = intent_of(Intent::Kind::kCreate, group, request.name, nullptr, spec.ownership),
-      .metadata_increase = model::max_metadata_bytes(variable_tags(spec), layout.areas())};
+  Plan plan{.commands = {create_command(spec, volume)},
+            .intent = intent_of(Intent::Kind::kCreate, group, request.name, nullptr, spec.creation),
+            .metadata_increase = model::max_metadata_bytes(variable_tags(spec), layout.areas())};
   // LVM writes zeros to an active new volume of such a pool. If another volume filled the pool
   // meanwhile, LVM would wait with the lock that the extension needs.
   if (device_class.is_thin() && !volume.udev_sync &&
@@ -160,10 +159,10 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
   const model::Bytes requested =
       model::to_bytes(model::round_up_to_extents(lv_size, group.extent_size, 1), group.extent_size);
   VolumeSpec spec{.device_class = device_class,
-                  .ownership = {.device_class = device_class.name,
-                                .size = requested,
-                                .source = request.source,
-                                .access_type = request.access_type},
+                  .creation = {.device_class = device_class.name,
+                               .size = requested,
+                               .source = request.source,
+                               .access_type = request.access_type},
                   .caller_tags = std::move(tags),
                   .mutable_tags = request.mutable_tags};
   if (like != nullptr) spec.attributes = model::attributes_of(like->tags);
@@ -199,14 +198,14 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .with(key::kRequested, request.size.value)
         .with(key::kExisting, model::usable_size(*source).value);
   const model::Bytes size = std::max(requested, source->size);
-  spec.ownership.size = size;
+  spec.creation.size = size;
   RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
   RETURN_IF_ERROR(
       model::check_metadata_space(group, model::min_metadata_bytes(variable_tags(spec))));
 
   Plan plan{
       .commands = {},
-      .intent = intent_of(Intent::Kind::kSnapshot, group, request.name, nullptr, spec.ownership),
+      .intent = intent_of(Intent::Kind::kSnapshot, group, request.name, nullptr, spec.creation),
       .metadata_increase = model::max_metadata_bytes(variable_tags(spec), 1)};
   const bool udev_sync = needs_udev_sync(group, *source);
   plan.commands.push_back(snapshot_command(spec, request.name, udev_sync));

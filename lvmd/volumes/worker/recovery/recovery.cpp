@@ -89,14 +89,14 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
   return removed;
 }
 
-// Returns the lvcreate --cache* options, with their values, for the volume of `ownership`.
-std::map<std::string, std::string> cache_options(const model::Ownership& ownership,
+// Returns the lvcreate --cache* options, with their values, for the volume of `creation`.
+std::map<std::string, std::string> cache_options(const model::CreationRecord& creation,
                                                  const model::ClassCatalog& catalog) {
   const auto device_class =
-      std::ranges::find(catalog.device_classes, ownership.device_class, &model::DeviceClass::name);
+      std::ranges::find(catalog.device_classes, creation.device_class, &model::DeviceClass::name);
   if (device_class == catalog.device_classes.end()) return {};
   const auto arguments =
-      model::lvcreate_arguments(*device_class, catalog.find_option_class(ownership.option_class));
+      model::lvcreate_arguments(*device_class, catalog.find_option_class(creation.option_class));
   std::map<std::string, std::string> options;
   for (const model::LvcreateArgument& argument : model::parse_lvcreate_arguments(arguments))
     if (argument.option.starts_with("cache")) options.emplace(argument.option, argument.value);
@@ -105,10 +105,10 @@ std::map<std::string, std::string> cache_options(const model::Ownership& ownersh
 
 // LVM builds these layouts in several commits. It attaches a cache last; for a RAID volume or a
 // mirror, the metadata does not show whether the last commit was made.
-bool may_be_half_built(const model::LogicalVolume& lv, const model::Ownership& ownership,
+bool may_be_half_built(const model::LogicalVolume& lv, const model::CreationRecord& creation,
                        const model::ClassCatalog& catalog) {
   if (lv.segment_type.starts_with("raid") || lv.segment_type == "mirror") return true;
-  return !lv.segment_type.contains("cache") && !cache_options(ownership, catalog).empty();
+  return !lv.segment_type.contains("cache") && !cache_options(creation, catalog).empty();
 }
 
 // Removes a new volume that no client has received.
@@ -134,7 +134,7 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
     return Progress::kContinue;
   }
   // Nobody has checked that the source was still flushed and frozen at the snapshot.
-  if (const auto* const source = group.find(intent.ownership.source);
+  if (const auto* const source = group.find(intent.creation.source);
       source != nullptr && source->writable && source->device && source->device->open_count > 0)
     return remove(group, lv, intent, reader, executor);
   if (const auto next = next_step(group, lv, intent)) {
@@ -158,7 +158,7 @@ Status remove_leftovers(const model::VolumeGroup& group, const Intent& intent,
                         const model::ClassCatalog& catalog, GroupReader& reader,
                         LvmExecutor& executor) {
   const bool removes = intent.kind == Intent::Kind::kRemove || intent.kind == Intent::Kind::kUndo;
-  const std::string path = cache_options(intent.ownership, catalog)["cachevol"];
+  const std::string path = cache_options(intent.creation, catalog)["cachevol"];
   const model::LogicalVolume* const cache = group.find(path.substr(path.rfind('/') + 1));
   if (!removes && cache == nullptr) return {};
   const auto removing = executor.report_step("dmsetup remove", intent.volume, kDeviceTimeout);
@@ -185,7 +185,7 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
   switch (intent.kind) {
     case Intent::Kind::kCreate:
     case Intent::Kind::kSnapshot:
-      if (may_be_half_built(*lv, intent.ownership, catalog))
+      if (may_be_half_built(*lv, intent.creation, catalog))
         return discard(group, *lv, intent, reader, executor);
       return complete(group, *lv, intent, reader, executor);
     case Intent::Kind::kResize:
@@ -208,7 +208,7 @@ bool resume_interrupted(GroupReader& reader, const std::string& volume_group,
     auto& volumes = volumes_by_group_id[intent.vg_id];
     volumes.insert(pools.begin(), pools.end());
     volumes.insert(intent.volume);
-    if (!intent.ownership.source.empty()) volumes.insert(intent.ownership.source);
+    if (!intent.creation.source.empty()) volumes.insert(intent.creation.source);
   }
   if (volumes_by_group_id.empty()) return true;
   const auto lock = reader.try_lock_vg();
@@ -275,7 +275,7 @@ void Recovery::undo_partial_activations(const model::VolumeGroup& group) {
   // An activation after a boot has no intent.
   for (const model::LogicalVolume& part : group.logical_volumes)
     if (const auto* const lv = group.find(part.part_of);
-        lv != nullptr && lv->part_of.empty() && model::ownership_of(lv->tags))
+        lv != nullptr && lv->part_of.empty() && model::creation_of(lv->tags))
       names.insert(lv->name);
   for (const std::string& name : names) {
     const model::LogicalVolume* const lv = group.find(name);

@@ -13,7 +13,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/worker/execution/kernel_state.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
@@ -59,7 +59,7 @@ bool is_size_different(const model::LogicalVolume& lv) {
 }
 
 bool has_lvmd_tags(const model::LogicalVolume& lv) {
-  return lv.is_visible() && !model::erasure_of(lv) && model::ownership_of(lv.tags);
+  return lv.is_visible() && !model::erasure_of(lv) && model::creation_of(lv.tags);
 }
 
 bool lacks_link(const model::LogicalVolume& lv) {
@@ -83,28 +83,28 @@ std::string listed(const std::vector<std::string>& names) {
 
 std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& path,
                              bool activate) {
-  const auto ownership = model::ownership_of(lv.tags);
+  const auto creation = model::creation_of(lv.tags);
   const bool is_pool = lv.role == model::LvRole::kThinPool;
   std::vector<Finding> findings;
   // A volume that TopoLVM created. A final "k" in lv_attr is the activation skip flag.
-  if (activate && !ownership && model::is_managed(lv) && lv.is_visible() &&
-      !model::erasure_of(lv) && !lv.is_active() && !lv.attr.ends_with('k'))
+  if (activate && !creation && model::is_managed(lv) && lv.is_visible() && !model::erasure_of(lv) &&
+      !lv.is_active() && !lv.attr.ends_with('k'))
     findings.push_back({.what = "is not active", .repair = activate_command(path)});
   if (!is_pool && !has_lvmd_tags(lv)) return findings;
   if (lv.is_active() && lv.device->suspended)
     findings.push_back({.what = "is suspended", .repair = refresh_command(path)});
-  if (is_pool || !ownership) return findings;
+  if (is_pool || !creation) return findings;
   if (!lv.is_active() && activate)
     findings.push_back({.what = "is not active", .repair = activate_command(path)});
   if (!lv.is_active() && !activate)
     findings.push_back({.what = "is not active", .advice = "lvchange -ay"});
-  if (ownership->access_type == "ro" && lv.writable)
+  if (creation->access_type == "ro" && lv.writable)
     findings.push_back(
         {.what = "is writable although it was created read-only", .advice = "lvchange -pr"});
   if (lv.is_active() && !lv.device->suspended && is_size_different(lv))
     findings.push_back({.what = "has different sizes in the kernel and in LVM's metadata",
                         .advice = "lvchange --refresh"});
-  if (lv.size < ownership->size)
+  if (lv.size < creation->size)
     findings.push_back(
         {.what = "is smaller than at its creation", .advice = "lvs -o name,size,tags"});
   return findings;

@@ -2,7 +2,7 @@
 #include <utility>
 #include <vector>
 
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/service/volume_device.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/unit/volumes/service/sample_node.hpp"

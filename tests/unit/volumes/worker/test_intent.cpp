@@ -16,11 +16,11 @@ Intent snapshot() {
           .vg_id = "group",
           .seqno = 42,
           .lv_id = "",
-          .ownership = {.device_class = "thin",
-                        .size = {8 * kExtent},
-                        .option_class = {},
-                        .source = "origin",
-                        .access_type = "ro"}};
+          .creation = {.device_class = "thin",
+                       .size = {8 * kExtent},
+                       .option_class = {},
+                       .source = "origin",
+                       .access_type = "ro"}};
 }
 
 }  // namespace
@@ -32,7 +32,7 @@ TEST_CASE("an intent that is written and read is unchanged [P-INTENT-1]", "[work
                        .vg_id = "group",
                        .seqno = 1,
                        .lv_id = "id",
-                       .ownership = {}};
+                       .creation = {}};
   CHECK(intent_from_text(to_text(removal)) == removal);
 }
 
@@ -88,7 +88,7 @@ TEST_CASE("a new volume is identified by its tags, an existing one by its ID [P-
   model::LogicalVolume lv;
   lv.name = "snap-1";
   lv.id = "id-1";
-  lv.tags = model::to_tags(snapshot().ownership);
+  lv.tags = model::to_tags(snapshot().creation);
   CHECK(snapshot().refers_to(lv));
   lv.tags.pop_back();
   CHECK_FALSE(snapshot().refers_to(lv));

@@ -37,7 +37,7 @@ Intent intent(Intent::Kind kind, std::string volume) {
           .vg_id = "group",
           .seqno = 7,
           .lv_id = "",
-          .ownership = {}};
+          .creation = {}};
 }
 
 }  // namespace

@@ -13,11 +13,11 @@ namespace {
 std::string step_for(const model::LogicalVolume& lv) {
   const Intent intent{.kind = Intent::Kind::kSnapshot,
                       .volume = "new",
-                      .ownership = {.device_class = "thin",
-                                    .size = {4 * kExtent},
-                                    .option_class = {},
-                                    .source = "origin",
-                                    .access_type = "ro"}};
+                      .creation = {.device_class = "thin",
+                                   .size = {4 * kExtent},
+                                   .option_class = {},
+                                   .source = "origin",
+                                   .access_type = "ro"}};
   const auto step = next_step(sample_group(), lv, intent);
   return step ? step->line().value() : "";
 }

@@ -48,11 +48,11 @@ TEST_CASE("a thick volume is rounded up to extents and tagged [P-CREATE-1, P-SIZ
                                   .vg_id = sample_group().id,
                                   .seqno = sample_group().seqno,
                                   .lv_id = "",
-                                  .ownership = {.device_class = "ssd",
-                                                .size = {2 * kExtent},
-                                                .option_class = {},
-                                                .source = {},
-                                                .access_type = {}}});
+                                  .creation = {.device_class = "ssd",
+                                               .size = {2 * kExtent},
+                                               .option_class = {},
+                                               .source = {},
+                                               .access_type = {}}});
 }
 
 TEST_CASE(

@@ -1,5 +1,5 @@
 #include "lib/base/reason.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 

@@ -22,8 +22,8 @@ namespace lvmd::model {
 inline constexpr std::string_view kPrivateTagPrefix = "lvmd.v1:";
 
 // The tags that record that lvmd created a volume, and how. LVM writes them atomically with the new
-// volume. They are unrelated to the owner tag below.
-struct Ownership {
+// volume.
+struct CreationRecord {
   std::string device_class;
   // The size at creation, rounded to extents. An expansion does not change it.
   Bytes size;
@@ -33,17 +33,17 @@ struct Ownership {
   std::string source{};
   std::string access_type{};
 
-  friend bool operator==(const Ownership&, const Ownership&) = default;
+  friend bool operator==(const CreationRecord&, const CreationRecord&) = default;
 };
 
 [[nodiscard]] bool is_private_tag(std::string_view tag);
 
 // Returns the private tags class=, size=, opt=, src= and access=, in this order, if not empty.
-[[nodiscard]] std::vector<std::string> to_tags(const Ownership& ownership);
+[[nodiscard]] std::vector<std::string> to_tags(const CreationRecord& creation);
 
 // Parses the tags of to_tags() and ignores others. Returns nullopt if class= or size= is missing or
 // invalid, which means that lvmd did not create the volume [P-TAG-5].
-[[nodiscard]] std::optional<Ownership> ownership_of(std::span<const std::string> tags);
+[[nodiscard]] std::optional<CreationRecord> creation_of(std::span<const std::string> tags);
 
 // The key of a private tag: "restore" for "lvmd.v1:restore=tuesday". Empty for any other tag.
 [[nodiscard]] std::string_view private_key(std::string_view tag);

@@ -1,4 +1,4 @@
-#include "lvmd/config/mapping.hpp"
+#include "lvmd/config/yaml_mapping.hpp"
 
 #include <fmt/format.h>
 
@@ -122,17 +122,17 @@ std::vector<Entry> read_entries(const YAML::Node& node, const Location& location
   return std::move(reader).take();
 }
 
-Mapping::Mapping(const YAML::Node& node, Location location, Findings& findings)
+YamlMapping::YamlMapping(const YAML::Node& node, Location location, Findings& findings)
     : location_(std::move(location)),
       findings_(&findings),
       entries_(read_entries(node, location_, findings)) {}
 
-std::optional<std::string> Mapping::text(std::string_view key) {
+std::optional<std::string> YamlMapping::text(std::string_view key) {
   const YAML::Node* const node = find(key);
   return node == nullptr ? std::nullopt : text_of(*node, location_of(key));
 }
 
-std::optional<std::string> Mapping::required_text(std::string_view key) {
+std::optional<std::string> YamlMapping::required_text(std::string_view key) {
   if (!has(key)) {
     error(key, "is required");
     return std::nullopt;
@@ -143,7 +143,7 @@ std::optional<std::string> Mapping::required_text(std::string_view key) {
   return std::nullopt;
 }
 
-std::optional<bool> Mapping::boolean(std::string_view key) {
+std::optional<bool> YamlMapping::boolean(std::string_view key) {
   const YAML::Node* const node = find(key);
   if (node == nullptr) return std::nullopt;
   if (node->IsScalar()) {
@@ -154,7 +154,7 @@ std::optional<bool> Mapping::boolean(std::string_view key) {
   return std::nullopt;
 }
 
-std::optional<double> Mapping::number(std::string_view key) {
+std::optional<double> YamlMapping::number(std::string_view key) {
   const YAML::Node* const node = find(key);
   if (node == nullptr) return std::nullopt;
   if (node->IsScalar()) {
@@ -167,7 +167,7 @@ std::optional<double> Mapping::number(std::string_view key) {
   return std::nullopt;
 }
 
-std::optional<std::uint64_t> Mapping::whole_number(std::string_view key, std::uint64_t max) {
+std::optional<std::uint64_t> YamlMapping::whole_number(std::string_view key, std::uint64_t max) {
   // A double represents every whole number below 2^53 exactly.
   const std::optional<double> value = number(key);
   if (!value) return std::nullopt;
@@ -183,7 +183,7 @@ std::optional<std::uint64_t> Mapping::whole_number(std::string_view key, std::ui
   return std::nullopt;
 }
 
-std::vector<ListItem> Mapping::items(std::string_view key) {
+std::vector<ListItem> YamlMapping::items(std::string_view key) {
   std::vector<ListItem> result;
   const auto items = list(key);
   if (!items) return result;
@@ -195,18 +195,18 @@ std::vector<ListItem> Mapping::items(std::string_view key) {
   return result;
 }
 
-std::optional<Mapping> Mapping::mapping(std::string_view key) {
+std::optional<YamlMapping> YamlMapping::mapping(std::string_view key) {
   const YAML::Node* const node = find(key);
   if (node == nullptr) return std::nullopt;
-  if (node->IsMap()) return Mapping{*node, location_of(key), *findings_};
+  if (node->IsMap()) return YamlMapping{*node, location_of(key), *findings_};
   error(key, expected("a mapping", *node));
   return std::nullopt;
 }
 
-std::optional<std::vector<Mapping>> Mapping::mappings(std::string_view key) {
+std::optional<std::vector<YamlMapping>> YamlMapping::mappings(std::string_view key) {
   const auto items = list(key);
   if (!items) return std::nullopt;
-  std::vector<Mapping> mappings;
+  std::vector<YamlMapping> mappings;
   for (std::size_t i = 0; i < items->size(); ++i) {
     const YAML::Node& item = (*items)[i];
     Location location = location_of_item(key, i, item);
@@ -219,27 +219,27 @@ std::optional<std::vector<Mapping>> Mapping::mappings(std::string_view key) {
   return mappings;
 }
 
-void Mapping::error(std::string_view key, std::string_view reason) const {
+void YamlMapping::error(std::string_view key, std::string_view reason) const {
   findings_->error(location_of(key), reason);
 }
 
-void Mapping::error(const ListItem& item, std::string_view reason) const {
+void YamlMapping::error(const ListItem& item, std::string_view reason) const {
   findings_->error(item.location, reason);
 }
 
-void Mapping::advice(std::string_view key, std::string_view reason) const {
+void YamlMapping::advice(std::string_view key, std::string_view reason) const {
   findings_->advice(location_of(key), reason);
 }
 
-void Mapping::warning(std::string_view key, std::string_view reason) const {
+void YamlMapping::warning(std::string_view key, std::string_view reason) const {
   findings_->warning(location_of(key), reason);
 }
 
-void Mapping::warning(const ListItem& item, std::string_view reason) const {
+void YamlMapping::warning(const ListItem& item, std::string_view reason) const {
   findings_->warning(item.location, reason);
 }
 
-void Mapping::report_unknown_keys() const {
+void YamlMapping::report_unknown_keys() const {
   for (const Entry& entry : entries_) {
     const auto is_entry = [&entry](const std::string& key) { return is_same_key(key, entry.key); };
     const auto known = std::ranges::find_if(known_keys_, is_entry);
@@ -253,14 +253,14 @@ void Mapping::report_unknown_keys() const {
   }
 }
 
-const YAML::Node* Mapping::find(std::string_view key) {
+const YAML::Node* YamlMapping::find(std::string_view key) {
   known_keys_.emplace(key);
   const auto found = std::ranges::find_if(
       entries_, [key](const Entry& entry) { return is_same_key(entry.key, key); });
   return found == entries_.end() || is_null(found->value) ? nullptr : &found->value;
 }
 
-std::optional<std::vector<YAML::Node>> Mapping::list(std::string_view key) {
+std::optional<std::vector<YAML::Node>> YamlMapping::list(std::string_view key) {
   const YAML::Node* const node = find(key);
   if (node == nullptr) return std::vector<YAML::Node>{};
   if (node->IsSequence()) return std::vector<YAML::Node>(node->begin(), node->end());
@@ -268,22 +268,22 @@ std::optional<std::vector<YAML::Node>> Mapping::list(std::string_view key) {
   return std::nullopt;
 }
 
-Location Mapping::location_of(std::string_view key) const {
+Location YamlMapping::location_of(std::string_view key) const {
   const auto found = std::ranges::find_if(
       entries_, [key](const Entry& entry) { return is_same_key(entry.key, key); });
   return location_in(location_, key, found == entries_.end() ? location_.line : found->line);
 }
 
-Location Mapping::location_of_item(std::string_view key, std::size_t index,
-                                   const YAML::Node& item) const {
+Location YamlMapping::location_of_item(std::string_view key, std::size_t index,
+                                       const YAML::Node& item) const {
   Location location = location_of(key);
   location.key += fmt::format("[{}]", index);
   location.line = line_of(item);
   return location;
 }
 
-std::optional<std::string> Mapping::text_of(const YAML::Node& node,
-                                            const Location& location) const {
+std::optional<std::string> YamlMapping::text_of(const YAML::Node& node,
+                                                const Location& location) const {
   if (!node.IsScalar()) {
     findings_->error(location, expected("text", node));
     return std::nullopt;

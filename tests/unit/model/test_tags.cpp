@@ -2,13 +2,13 @@
 #include <vector>
 
 #include "lvmd/model/names.hpp"
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd::model;
 using Tags = std::vector<std::string>;
 
-TEST_CASE("ownership has one tag per value [P-TAG-2]", "[model]") {
+TEST_CASE("creation has one tag per value [P-TAG-2]", "[model]") {
   CHECK(to_tags({.device_class = "ssd", .size = {4096}}) ==
         Tags{"lvmd.v1:class=ssd", "lvmd.v1:size=4096"});
   CHECK(to_tags({.device_class = "ssd", .size = {4096}, .option_class = "raid"}) ==
@@ -17,21 +17,21 @@ TEST_CASE("ownership has one tag per value [P-TAG-2]", "[model]") {
         Tags{"lvmd.v1:class=thin", "lvmd.v1:size=0", "lvmd.v1:src=lv1", "lvmd.v1:access=ro"});
 }
 
-TEST_CASE("ownership is read from its tags in any order, among other tags", "[model]") {
-  const Ownership ownership{.device_class = "thin",
-                            .size = {18'446'744'073'709'551'615U},
-                            .option_class = "fast",
-                            .source = "lv=1",
-                            .access_type = "rw"};
-  Tags tags = to_tags(ownership);
-  CHECK(ownership_of(tags) == ownership);
+TEST_CASE("creation is read from its tags in any order, among other tags", "[model]") {
+  const CreationRecord creation{.device_class = "thin",
+                                .size = {18'446'744'073'709'551'615U},
+                                .option_class = "fast",
+                                .source = "lv=1",
+                                .access_type = "rw"};
+  Tags tags = to_tags(creation);
+  CHECK(creation_of(tags) == creation);
   tags = {tags.rbegin(), tags.rend()};
   tags.insert(tags.begin(), "mine");
   tags.emplace_back("lvmd.v1:later=unknown");
-  CHECK(ownership_of(tags) == ownership);
+  CHECK(creation_of(tags) == creation);
 }
 
-TEST_CASE("a volume without class or size has no ownership [P-TAG-5]", "[model]") {
+TEST_CASE("a volume without class or size has no creation [P-TAG-5]", "[model]") {
   const Tags tags = GENERATE(values<Tags>({
       {},
       {"mine"},
@@ -40,14 +40,14 @@ TEST_CASE("a volume without class or size has no ownership [P-TAG-5]", "[model]"
       {"class=ssd", "size=4096"},
       {"lvmd.v2:class=ssd", "lvmd.v2:size=4096"},
   }));
-  CHECK_FALSE(ownership_of(tags).has_value());
+  CHECK_FALSE(creation_of(tags).has_value());
 }
 
 TEST_CASE("a size that is not a number of bytes counts as missing [P-TAG-5]", "[model]") {
   const std::string size = GENERATE(as<std::string>{}, "", "x", "-1", "+1", " 1", "1 ", "1k",
                                     "0x10", "18446744073709551616");
   const Tags tags{"lvmd.v1:class=ssd", "lvmd.v1:size=" + size};
-  CHECK_FALSE(ownership_of(tags).has_value());
+  CHECK_FALSE(creation_of(tags).has_value());
 }
 
 TEST_CASE("callers see only their own tags, in order [P-TAG-3]", "[model]") {
@@ -79,11 +79,11 @@ TEST_CASE("the marks of a restore are distinct and can be read [P-TAG-7]", "[mod
   CHECK(check_mutable_tag(restore_completed_tag(std::string(64, 'a') + "._-9")));
 }
 
-TEST_CASE("marks do not belong to the ownership of a volume [P-TAG-6, P-IDEM-3]", "[model]") {
+TEST_CASE("marks do not belong to the creation of a volume [P-TAG-6, P-IDEM-3]", "[model]") {
   Tags tags = to_tags({.device_class = "ssd", .size = {4096}});
-  const auto before = ownership_of(tags);
+  const auto before = creation_of(tags);
   tags.push_back(restore_begun_tag("a"));
-  CHECK(ownership_of(tags) == before);
+  CHECK(creation_of(tags) == before);
   CHECK(caller_tags(tags).empty());
 }
 

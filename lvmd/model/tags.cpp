@@ -1,4 +1,4 @@
-#include "lvmd/model/ownership.hpp"
+#include "lvmd/model/tags.hpp"
 
 #include <fmt/format.h>
 
@@ -44,24 +44,24 @@ std::string private_tag(std::string_view key, std::string_view value) {
 
 bool is_private_tag(std::string_view tag) { return tag.starts_with(kPrivateTagPrefix); }
 
-std::vector<std::string> to_tags(const Ownership& ownership) {
+std::vector<std::string> to_tags(const CreationRecord& creation) {
   std::vector<std::string> tags;
   const auto add = [&tags](std::string_view key, std::string_view value) {
     if (!value.empty()) tags.push_back(private_tag(key, value));
   };
-  add(kClass, ownership.device_class);
-  add(kSize, fmt::format("{}", ownership.size.value));
-  add(kOption, ownership.option_class);
-  add(kSource, ownership.source);
-  add(kAccess, ownership.access_type);
+  add(kClass, creation.device_class);
+  add(kSize, fmt::format("{}", creation.size.value));
+  add(kOption, creation.option_class);
+  add(kSource, creation.source);
+  add(kAccess, creation.access_type);
   return tags;
 }
 
-std::optional<Ownership> ownership_of(std::span<const std::string> tags) {
+std::optional<CreationRecord> creation_of(std::span<const std::string> tags) {
   const auto device_class = find_value(tags, kClass);
   const auto size = parse_number<std::uint64_t>(find_value(tags, kSize).value_or(""));
   if (!device_class || !size) return std::nullopt;
-  return Ownership{
+  return CreationRecord{
       .device_class = std::string{*device_class},
       .size = {*size},
       .option_class = std::string{find_value(tags, kOption).value_or("")},

@@ -12,11 +12,11 @@
 namespace lvmd::devmapper {
 
 // Not thread-safe.
-class Mapping {
+class CryptMapping {
  public:
   // Returns nullopt if the volume has no mapping.
-  [[nodiscard]] static Result<std::optional<Mapping>> find(std::string_view volume_group,
-                                                           std::string_view volume);
+  [[nodiscard]] static Result<std::optional<CryptMapping>> find(std::string_view volume_group,
+                                                                std::string_view volume);
 
   // The state at the time of find().
   [[nodiscard]] const model::DeviceState& state() const { return info_.state; }
@@ -32,7 +32,7 @@ class Mapping {
   [[nodiscard]] Result<bool> remove() const;
 
  private:
-  Mapping(DmControl control, std::uint64_t number, DeviceInfo info)
+  CryptMapping(DmControl control, std::uint64_t number, DeviceInfo info)
       : control_(std::move(control)), number_(number), info_(std::move(info)) {}
 
   DmControl control_;

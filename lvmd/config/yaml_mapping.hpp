@@ -43,10 +43,10 @@ struct ListItem {
 
 // Each getter returns no value if the key is missing or null. If the value has the wrong type, it
 // reports an error and returns no value. A key that no getter has read counts as unknown.
-class Mapping {
+class YamlMapping {
  public:
   // `node` must be a mapping. `findings` must outlive this object.
-  Mapping(const YAML::Node& node, Location location, Findings& findings);
+  YamlMapping(const YAML::Node& node, Location location, Findings& findings);
 
   // True if the key is present and not null.
   [[nodiscard]] bool has(std::string_view key) { return find(key) != nullptr; }
@@ -59,9 +59,9 @@ class Mapping {
   [[nodiscard]] std::optional<std::uint64_t> whole_number(std::string_view key, std::uint64_t max);
   // The strings of a list, without invalid items. Empty if the key is missing.
   [[nodiscard]] std::vector<ListItem> items(std::string_view key);
-  [[nodiscard]] std::optional<Mapping> mapping(std::string_view key);
+  [[nodiscard]] std::optional<YamlMapping> mapping(std::string_view key);
   // A list of mappings. Empty if the key is missing, and nullopt if the list or an item is invalid.
-  [[nodiscard]] std::optional<std::vector<Mapping>> mappings(std::string_view key);
+  [[nodiscard]] std::optional<std::vector<YamlMapping>> mappings(std::string_view key);
 
   // These report at the line of the item or key, or at the mapping's line if the key is missing.
   void error(std::string_view key, std::string_view reason) const;
