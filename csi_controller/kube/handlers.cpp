@@ -78,7 +78,12 @@ StorageNode NodesHandler::parse(const json& object) const {
   for (const auto& [key, value] : map_member(metadata, "annotations")) {
     // Annotations that are not numbers are ignored.
     const auto bytes = parse_number<std::int64_t>(value);
-    if (key.starts_with(prefix) && bytes) node.capacities[key.substr(prefix.size())] = *bytes;
+    if (!key.starts_with(prefix) || !bytes) continue;
+    if (const std::string suffix = key.substr(prefix.size());
+        suffix.starts_with(kube::kFeaturePrefix))
+      node.features.push_back(suffix.substr(kube::kFeaturePrefix.size()));
+    else
+      node.capacities[suffix] = *bytes;
   }
   return node;
 }

@@ -20,6 +20,8 @@ struct StorageNode {
   std::string name{};
   // The free bytes by device class. The default class has the key kDefaultClass.
   std::map<std::string, std::int64_t, std::less<>> capacities{};
+  // The features that its lvmd advertises.
+  std::vector<std::string> features{};
   // Set if the label is not the name of the Node. It then has no capacities [C-KUBE-3].
   std::string problem{};
 
@@ -27,8 +29,6 @@ struct StorageNode {
 };
 
 inline constexpr std::string_view kDefaultClass = "00default";
-// `capacities` has this prefix, followed by its name, for each feature of the node's lvmd.
-inline constexpr std::string_view kFeatureKey = "00feature-";
 
 // Thread-safe.
 class NodeCache {

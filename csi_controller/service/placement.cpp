@@ -47,7 +47,7 @@ std::optional<std::int64_t> capacity_of(const StorageNode& node, std::string_vie
 Status check_features(const StorageNode& node, Features features) {
   if (!node.problem.empty()) return fail(Code::kFailedPrecondition, "{}", node.problem);
   for (const std::string_view name : features)
-    if (!node.capacities.contains(fmt::format("{}{}", kFeatureKey, name)))
+    if (std::ranges::count(node.features, name) == 0)
       return fail(
           Code::kFailedPrecondition,
           "node {} does not advertise the feature {}: upgrade lvmd and lvmd-reconciler there",

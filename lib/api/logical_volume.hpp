@@ -50,7 +50,6 @@ using StringMap = std::map<std::string, std::string>;
 // spec.backup (directory store only): back up the snapshot to a restic repository [R-ONLINE-12].
 struct BackupSpec {
   std::string repository{};
-  // `name` is the path of the password file, `namespace_name` that of the optional credentials.
   LocationName storage{};
   CopyMode mode = CopyMode::kAuto;
   bool verify = false;
@@ -61,7 +60,7 @@ struct BackupSpec {
 // spec.restoreFrom (directory store only): restore the volume from a repository [R-ONLINE-12].
 struct RestoreSpec {
   std::string repository{};
-  LocationName storage{};  // As in BackupSpec.
+  LocationName storage{};
   // Set one of these: a restic snapshot ID, or the name of the object whose backup is restored.
   std::string snapshot_id{};
   std::string backup{};

@@ -22,13 +22,16 @@ enum class SnapshotPhase : std::uint8_t { kPending, kRunning, kSucceeded, kFaile
 [[nodiscard]] std::string_view to_string(SnapshotPhase phase);
 [[nodiscard]] std::optional<SnapshotPhase> parse_snapshot_phase(std::string_view text);
 
-// The namespace and name of a SnapshotBackupStorage. The directory store instead keeps the path of
-// the optional credentials file in `namespace_name`, and that of the password file in `name`.
+// Where the credentials of a repository are. Each store uses one pair of members.
 struct LocationName {
+  // The API server: a SnapshotBackupStorage.
   std::string namespace_name{};
   std::string name{};
+  // The directory store: absolute paths. The credentials are optional.
+  std::string password_file{};
+  std::string credentials_file{};
 
-  [[nodiscard]] bool is_empty() const { return namespace_name.empty() && name.empty(); }
+  [[nodiscard]] bool is_empty() const { return *this == LocationName{}; }
   friend bool operator==(const LocationName&, const LocationName&) = default;
 };
 

@@ -57,14 +57,15 @@ Result<internal::Mounts> unlocked(const internal::VolumeDevice& device,
   auto used = expanded ? use() : Result<internal::Mounts>{std::unexpected(expanded.error())};
   if (used) return used;
   // kubelet does not unstage a volume that it could not stage.
-  if (const Status closed = close_mapping(device.volume_group(), device.name()); !closed)
-    log::warning(closed.error().message);
-  // An internal error only quotes a program. The others name a command to run on the mapping.
-  if (const std::string mapping = model::mapping_name(device.volume_group(), device.name());
-      used.error().code != Code::kInternal && used.error().message.contains(mapping))
+  const Status closed = close_mapping(device.volume_group(), device.name());
+  if (!closed) log::warning(closed.error().message);
+  // These errors name a command to run on the mapping.
+  if (const std::string& why = used.error().reason;
+      closed && (why == reason::kFileSystemDamaged || why == reason::kVolumeNotBlank))
     used.error().message += fmt::format(
         ". To create that device, run `cryptsetup open /dev/{}/{} {}`, and close it afterwards",
-        device.volume_group(), device.name(), mapping);
+        device.volume_group(), device.name(),
+        model::mapping_name(device.volume_group(), device.name()));
   return used;
 }
 

@@ -17,8 +17,8 @@ namespace {
 
 LocationName read_location(MappingReader& section) {
   LocationName storage;
-  storage.name = section.path("passwordFile");
-  storage.namespace_name = section.path("credentialsFile");
+  storage.password_file = section.path("passwordFile");
+  storage.credentials_file = section.path("credentialsFile");
   return storage;
 }
 
@@ -28,7 +28,7 @@ Status read_backup(const YAML::Node& node, VolumeSpec& out) {
   spec.repository = section.text("repository");
   spec.storage = read_location(section);
   section.require("repository", spec.repository);
-  section.require("passwordFile", spec.storage.name);
+  section.require("passwordFile", spec.storage.password_file);
   const std::string mode = section.text("mode");
   if (const auto known = parse_copy_mode(mode))
     spec.mode = *known;
@@ -52,7 +52,7 @@ Status read_restore(const YAML::Node& node, VolumeSpec& out) {
     section.add_error("spec.restoreFrom needs exactly one of snapshotID and backup");
   if (spec.backup.empty()) {
     section.require("repository", spec.repository);
-    section.require("passwordFile", spec.storage.name);
+    section.require("passwordFile", spec.storage.password_file);
   }
   if (!out.source.empty())
     section.add_error("spec.restoreFrom and spec.source are mutually exclusive");

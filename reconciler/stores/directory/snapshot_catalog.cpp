@@ -69,13 +69,13 @@ class DirectoryCatalog final : public SnapshotCatalog {
       settings.mode = object.spec.backup->mode;
       settings.verify = object.spec.backup->verify;
     }
-    ASSIGN_OR_RETURN(auto password, read(name.name));
+    ASSIGN_OR_RETURN(auto password, read(name.password_file));
     // restic reads the file in the same way.
     while (password.ends_with('\n') || password.ends_with('\r')) password.pop_back();
-    if (password.empty()) return unusable(name.name, "the password is empty");
+    if (password.empty()) return unusable(name.password_file, "the password is empty");
     settings.credentials.password = std::move(password);
-    if (!name.namespace_name.empty())
-      RETURN_IF_ERROR(read_credentials(name.namespace_name, settings));
+    if (!name.credentials_file.empty())
+      RETURN_IF_ERROR(read_credentials(name.credentials_file, settings));
     return settings;
   }
 

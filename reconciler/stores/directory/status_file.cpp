@@ -16,8 +16,8 @@ namespace lvmd::reconciler::directory {
 namespace {
 
 constexpr StringFields<LocationName, 2> kStorageTexts{{
-    {"passwordFile", &LocationName::name},
-    {"credentialsFile", &LocationName::namespace_name},
+    {"passwordFile", &LocationName::password_file},
+    {"credentialsFile", &LocationName::credentials_file},
 }};
 
 template <typename T, std::size_t kSize>

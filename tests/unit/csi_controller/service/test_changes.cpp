@@ -221,7 +221,7 @@ struct LimitedVolume {
   FakeObjects store;
 
   LimitedVolume() {
-    store.known_nodes.put("n1", {.name = "n1", .capacities = {{"00feature-io-limits", 1}}});
+    store.known_nodes.put("n1", {.name = "n1", .features = {"io-limits"}});
     store.reconciler = [](LogicalVolume& object) {
       object.status.observed_generation = object.generation;
       object.status.io_limits = object.spec.io_limits;

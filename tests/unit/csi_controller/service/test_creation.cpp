@@ -297,8 +297,8 @@ TEST_CASE("no object is created for a node that does not advertise a feature [C-
   CHECK(
       create_volume(other, misspelled, long_limit()).error().message.contains("device class sdd"));
   CHECK(store.requests == Requests{"read pvc-1", "read pvc-1"});
-  store.known_nodes.put(
-      "n2", {.name = "n2", .capacities = {{"00default", 2 * kGi}, {"00feature-" + name, 1}}});
+  store.known_nodes.put("n2",
+                        {.name = "n2", .capacities = {{"00default", 2 * kGi}}, .features = {name}});
   CHECK(create_volume(store, request, long_limit()).value().spec.node_name == "n2");
 }
 
@@ -306,7 +306,7 @@ TEST_CASE("an encrypted volume fits if the reported capacity permits it [C-ATTR-
           "[csi][controller]") {
   FakeObjects store;
   store.known_nodes.put(
-      "n2", {.name = "n2", .capacities = {{"00default", kGi}, {"00feature-encryption", 1}}});
+      "n2", {.name = "n2", .capacities = {{"00default", kGi}}, .features = {"encryption"}});
   csi_v1::GetCapacityRequest query;
   (*query.mutable_parameters())["topolvm.io/encrypted"] = "true";
   csi_v1::GetCapacityResponse capacity;
@@ -323,10 +323,8 @@ TEST_CASE("mutable_parameters override the limits of the StorageClass [C-ATTR-1,
           "[csi][controller]") {
   FakeObjects store;
   store.known_nodes.put("n1", {.name = "n1",
-                               .capacities = {{"00default", 2 * kGi},
-                                              {"00feature-encryption", 1},
-                                              {"00feature-io-limits", 1},
-                                              {"00feature-mkfs-options", 1}}});
+                               .capacities = {{"00default", 2 * kGi}},
+                               .features = {"encryption", "io-limits", "mkfs-options"}});
   csi_v1::CreateVolumeRequest request;
   request.set_name("pvc-1");
   *request.add_volume_capabilities() = block_capability();

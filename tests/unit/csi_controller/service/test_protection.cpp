@@ -80,7 +80,7 @@ TEST_CASE("an imported object is protected under any name [C-KEEP-1]", "[control
 TEST_CASE("an encrypted copy needs the Secret of its source [C-KEEP-4]", "[controller]") {
   for (const std::string name : {"", "other", "key", "${pvc.name}"}) {
     FakeObjects store;
-    store.set_nodes({{.name = "n1", .capacities = {{"00feature-encryption", 1}}}});
+    store.set_nodes({{.name = "n1", .features = {"encryption"}}});
     store.secret_names["shop/copy"] = name;
     VolumeRequest request{
         .key = {.name = "copy"},

@@ -44,7 +44,8 @@ std::string defect(const std::string& spec) {
 TEST_CASE("spec.backup is the class of a snapshot [R-ONLINE-12]", "[reconciler][directory]") {
   const LogicalVolume object = read(kBackup);
   CHECK_FALSE(object.defect.has_value());
-  const LocationName storage{.namespace_name = "/etc/lvmd/keys.yaml", .name = "/etc/lvmd/password"};
+  const LocationName storage{.password_file = "/etc/lvmd/password",
+                             .credentials_file = "/etc/lvmd/keys.yaml"};
   REQUIRE(object.spec.backup.has_value());
   CHECK(*object.spec.backup == BackupSpec{.repository = "s3:https://minio/b",
                                           .storage = storage,
@@ -107,7 +108,7 @@ TEST_CASE("password and credentials are read from their files each time [R-ONLIN
   const std::string password = world.directory() / "password";
   const std::string keys = world.directory() / "keys";
   const LogicalVolume object = read(kBackup);
-  const LocationName name{.namespace_name = keys, .name = password};
+  const LocationName name{.password_file = password, .credentials_file = keys};
   const auto catalog = directory::make_snapshot_catalog();
   const auto absent = catalog->open_location(object, name);
   REQUIRE_FALSE(absent.has_value());
@@ -142,7 +143,7 @@ TEST_CASE("status.snapshot is written to the status file and read again [R-ONLIN
                                                           .message = "no: route",
                                                           .transient = true},
                                    .repository = "/var/lib/lvmd/repositories/a",
-                                   .storage = {.namespace_name = "/k", .name = "/p"},
+                                   .storage = {.password_file = "/p", .credentials_file = "/k"},
                                    .snapshot_id = "007",
                                    .version = "lvmd.v1",
                                    .attempts = 2};
