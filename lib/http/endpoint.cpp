@@ -93,7 +93,7 @@ std::uint16_t port_of(int fd) {
 
 }  // namespace
 
-Result<ListeningSocket> listen_at(const std::string& address) {
+Result<ListeningSocket> listen_at(const std::string& address, std::string_view what) {
   ASSIGN_OR_RETURN(const auto addresses, resolve(address));
   const addrinfo& to = *addresses;
   UniqueFd fd{::socket(to.ai_family, to.ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
@@ -104,7 +104,7 @@ Result<ListeningSocket> listen_at(const std::string& address) {
   if (to.ai_family == AF_INET6)
     static_cast<void>(::setsockopt(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off));
   if (::bind(fd.get(), to.ai_addr, to.ai_addrlen) != 0 || ::listen(fd.get(), kBacklog) != 0)
-    return fail_errno(errno, fmt::format("cannot listen on {}", address));
+    return fail_errno(errno, fmt::format("{} {}", what, address));
   const std::uint16_t port = port_of(fd.get());
   return ListeningSocket{.fd = std::move(fd), .port = port};
 }

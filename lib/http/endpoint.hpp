@@ -46,8 +46,10 @@ struct ListeningSocket {
 };
 
 // Opens a listening TCP socket. `address` is "IP:PORT", "[::1]:PORT", or ":PORT" for all
-// interfaces. Port 0 selects a free port. Returns InvalidArgument for any other form.
-[[nodiscard]] Result<ListeningSocket> listen_at(const std::string& address);
+// interfaces. Port 0 selects a free port. Returns InvalidArgument for any other form. If the port
+// cannot be opened, the message begins with `what` and the address.
+[[nodiscard]] Result<ListeningSocket> listen_at(const std::string& address,
+                                                std::string_view what = "cannot listen on");
 
 // The server. One thread serves all connections with non-blocking I/O, so a slow client delays no
 // other. While kMaxConnections are open, further ones wait in the listen backlog.

@@ -27,8 +27,9 @@
 #include "lib/base/this_process.hpp"
 #include "lvmd/config/config_file.hpp"
 #include "lvmd/supervisor/erase_free_space.hpp"
-#include "lvmd/supervisor/listening_sockets.hpp"
+#include "lvmd/supervisor/metrics_listener.hpp"
 #include "lvmd/supervisor/options.hpp"
+#include "lvmd/supervisor/socket_unit.hpp"
 
 namespace {
 

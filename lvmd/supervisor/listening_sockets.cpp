@@ -1,24 +1,18 @@
 #include "lvmd/supervisor/listening_sockets.hpp"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <systemd/sd-bus.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
-#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <map>
-#include <memory>
 #include <ranges>
 #include <string_view>
 #include <system_error>
@@ -27,146 +21,6 @@
 #include "lib/base/log.hpp"
 
 namespace lvmd::supervisor {
-namespace {
-
-constexpr int kScrapeBacklog = 16;
-
-struct InetAddress {
-  sockaddr_storage storage{};
-  socklen_t size = 0;
-};
-
-InetAddress inet_address(const config::MetricsAddress& address) {
-  InetAddress result;
-  auto& v4 = reinterpret_cast<sockaddr_in&>(result.storage);
-  if (::inet_pton(AF_INET, address.host.c_str(), &v4.sin_addr) == 1) {
-    v4.sin_family = AF_INET;
-    v4.sin_port = htons(address.port);
-    result.size = sizeof v4;
-    return result;
-  }
-  auto& v6 = reinterpret_cast<sockaddr_in6&>(result.storage);
-  // The configuration parser has checked that the address is IPv4 or IPv6.
-  static_cast<void>(::inet_pton(AF_INET6, address.host.c_str(), &v6.sin6_addr));
-  v6.sin6_family = AF_INET6;
-  v6.sin6_port = htons(address.port);
-  result.size = sizeof v6;
-  return result;
-}
-
-Result<UniqueFd> listen_on_port(const config::MetricsAddress& address) {
-  const std::string name = fmt::format("metrics-address {}", to_string(address));
-  const InetAddress inet = inet_address(address);
-  UniqueFd fd{
-      ::socket(inet.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_TCP)};
-  if (!fd) return fail_errno(errno, name);
-  // A restart must not wait for the previous process's connections to time out.
-  const int on = 1;
-  if (::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
-      ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&inet.storage), inet.size) != 0 ||
-      ::listen(fd.get(), kScrapeBacklog) != 0)
-    return fail_errno(errno, name);
-  return fd;
-}
-
-}  // namespace
-
-Result<UniqueFd> open_metrics_listener(const config::MetricsAddress& address,
-                                       std::optional<gid_t> group) {
-  if (address.path.empty()) return listen_on_port(address);
-  return listen_on({.key = "metrics-address", .path = address.path, .group = group});
-}
-
-Result<MetricsFlag> parse_metrics_flag(const std::string& value) {
-  if (value.empty() || value == "0") return MetricsFlag{};
-  std::string text = value;
-  bool was_wildcard = false;
-  for (const std::string_view everywhere : {"0.0.0.0:", "[::]:", ":"})
-    if (text.starts_with(everywhere)) {
-      text = fmt::format("127.0.0.1:{}", text.substr(everywhere.size()));
-      was_wildcard = true;
-      break;
-    }
-  auto address = config::parse_metrics_address(text);
-  if (!address)
-    return fail(Code::kInvalidArgument, "--metrics-bind-address: {}", address.error().message);
-  return MetricsFlag{.address = std::move(*address), .was_wildcard = was_wildcard};
-}
-
-namespace {
-
-constexpr const char* kService = "org.freedesktop.systemd1";
-constexpr const char* kManagerPath = "/org/freedesktop/systemd1";
-constexpr const char* kManager = "org.freedesktop.systemd1.Manager";
-constexpr const char* kUnit = "org.freedesktop.systemd1.Unit";
-constexpr const char* kSocket = "org.freedesktop.systemd1.Socket";
-
-constexpr std::chrono::microseconds kTimeLimit = std::chrono::seconds{3};
-
-using Bus = std::unique_ptr<sd_bus, decltype(&sd_bus_flush_close_unref)>;
-using Message = std::unique_ptr<sd_bus_message, decltype(&sd_bus_message_unref)>;
-
-Bus open_bus() {
-  sd_bus* bus = nullptr;
-  if (sd_bus_open_system(&bus) < 0) return {nullptr, &sd_bus_flush_close_unref};
-  sd_bus_set_method_call_timeout(bus, static_cast<std::uint64_t>(kTimeLimit.count()));
-  return {bus, &sd_bus_flush_close_unref};
-}
-
-// Loads the unit and returns its D-Bus object path, or an empty string without systemd.
-std::string load_unit(sd_bus* bus, const std::string& unit) {
-  sd_bus_message* raw = nullptr;
-  if (sd_bus_call_method(bus, kService, kManagerPath, kManager, "LoadUnit", nullptr, &raw, "s",
-                         unit.c_str()) < 0)
-    return {};
-  const Message reply{raw, &sd_bus_message_unref};
-  const char* path = nullptr;
-  return sd_bus_message_read(reply.get(), "o", &path) > 0 ? std::string{path} : std::string{};
-}
-
-bool is_loaded(sd_bus* bus, const std::string& path) {
-  char* state = nullptr;
-  if (sd_bus_get_property_string(bus, kService, path.c_str(), kUnit, "LoadState", nullptr, &state) <
-      0)
-    return false;
-  const std::unique_ptr<char, decltype(&std::free)> owned{state, &std::free};
-  return std::string_view{state} == "loaded";
-}
-
-}  // namespace
-
-std::optional<std::vector<std::string>> paths_of_socket_unit(const std::string& unit) {
-  const Bus bus = open_bus();
-  if (!bus) return std::nullopt;
-  const std::string path = load_unit(bus.get(), unit);
-  if (path.empty() || !is_loaded(bus.get(), path)) return std::nullopt;
-  sd_bus_message* raw = nullptr;
-  if (sd_bus_get_property(bus.get(), kService, path.c_str(), kSocket, "Listen", nullptr, &raw,
-                          "a(ss)") < 0)
-    return std::nullopt;
-  const Message reply{raw, &sd_bus_message_unref};
-  if (sd_bus_message_enter_container(reply.get(), 'a', "(ss)") < 0) return std::nullopt;
-  std::vector<std::string> paths;
-  const char* kind = nullptr;
-  const char* address = nullptr;
-  while (sd_bus_message_read(reply.get(), "(ss)", &kind, &address) > 0) paths.emplace_back(address);
-  return paths;
-}
-
-std::optional<std::string> compare_with_socket_unit(const std::string& unit,
-                                                    const std::vector<std::string>& needed,
-                                                    const std::vector<std::string>& paths) {
-  if (std::ranges::all_of(needed, [&paths](const std::string& path) {
-        return std::ranges::find(paths, path) != paths.end();
-      }))
-    return std::nullopt;
-  return fmt::format(
-      "{0} listens on {1}. Write these lines to /etc/systemd/system/{0}.d/paths.conf, and run "
-      "`systemctl daemon-reload` and `systemctl stop lvmd.service {0}` before you start lvmd:\n"
-      "[Socket]\nListenStream=\nListenStream={2}",
-      unit, fmt::join(paths, " and "), fmt::join(needed, "\nListenStream="));
-}
-
 namespace {
 
 constexpr mode_t kUmask = 0117;

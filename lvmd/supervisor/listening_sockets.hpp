@@ -11,38 +11,8 @@
 
 #include "lib/base/result.hpp"
 #include "lib/base/unique_fd.hpp"
-#include "lvmd/config/metrics_address.hpp"
 
 namespace lvmd::supervisor {
-
-// Opens the metrics socket for the server, whose sandbox forbids TCP sockets. A Unix socket has
-// mode 0660 and belongs to `group`, or to root if that is unset. Any local user can reach a TCP
-// port.
-[[nodiscard]] Result<UniqueFd> open_metrics_listener(const config::MetricsAddress& address,
-                                                     std::optional<gid_t> group);
-
-// The value of TopoLVM's flag --metrics-bind-address (P-CLI-8).
-struct MetricsFlag {
-  // Unset if the flag disables metrics ("" or "0").
-  std::optional<config::MetricsAddress> address;
-  // True if the flag had a wildcard address (":8080"), which was replaced with 127.0.0.1.
-  bool was_wildcard = false;
-};
-
-// Returns InvalidArgument if the value is not an address, or is reachable from other hosts.
-[[nodiscard]] Result<MetricsFlag> parse_metrics_flag(const std::string& value);
-
-inline constexpr const char* kCsiSocketUnit = "lvmd-csi.socket";
-
-// Returns the paths on which a systemd socket unit is configured to listen. Returns nullopt if the
-// unit does not exist or systemd is not running. Blocks for at most a few seconds.
-[[nodiscard]] std::optional<std::vector<std::string>> paths_of_socket_unit(const std::string& unit);
-
-// Checks that `paths`, on which `unit` listens, include all `needed` paths [P-CLI-10]. If not,
-// returns a message with the systemd drop-in that corrects the unit. Has no side effects.
-[[nodiscard]] std::optional<std::string> compare_with_socket_unit(
-    const std::string& unit, const std::vector<std::string>& needed,
-    const std::vector<std::string>& paths);
 
 struct SocketSpec {
   // The lvmd.yaml key that sets the path. Used in messages.

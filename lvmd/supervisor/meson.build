@@ -1,13 +1,15 @@
 supervisor_args = ['-DLVMD_LIBEXECDIR="' + libexecdir + '"']
-supervisor_deps = [config_dep, ipc_dep, systemd_dep, seccomp_dep, cli_dep]
+supervisor_deps = [config_dep, http_dep, ipc_dep, systemd_dep, seccomp_dep, cli_dep]
 supervisor = static_library(
   'supervisor',
   'child.cpp',
   'erase_free_space.cpp',
   'listening_sockets.cpp',
+  'metrics_listener.cpp',
   'options.cpp',
   'process_supervisor.cpp',
   'sandbox.cpp',
+  'socket_unit.cpp',
   'supervisor.cpp',
   'systemd_notify.cpp',
   cpp_args: supervisor_args,

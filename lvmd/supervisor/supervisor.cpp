@@ -28,8 +28,10 @@
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/supervisor/listening_sockets.hpp"
+#include "lvmd/supervisor/metrics_listener.hpp"
 #include "lvmd/supervisor/module.hpp"
 #include "lvmd/supervisor/process_supervisor.hpp"
+#include "lvmd/supervisor/socket_unit.hpp"
 #include "lvmd/supervisor/systemd_notify.hpp"
 
 namespace lvmd::supervisor {

@@ -1,4 +1,4 @@
-#include "lvmd/supervisor/listening_sockets.hpp"
+#include "lvmd/supervisor/socket_unit.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
