@@ -1,5 +1,6 @@
 #include "lib/base/files.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
@@ -9,6 +10,8 @@
 #include <cerrno>
 #include <cstddef>
 #include <fstream>
+
+#include "lib/base/unique_fd.hpp"
 
 namespace lvmd {
 namespace {
@@ -93,6 +96,29 @@ Status write_all_at(int fd, std::string_view bytes, off_t offset, std::string_vi
       bytes, what, [fd, end = offset + static_cast<off_t>(bytes.size())](std::string_view rest) {
         return ::pwrite(fd, rest.data(), rest.size(), end - static_cast<off_t>(rest.size()));
       });
+}
+
+Status sync_directory(const std::filesystem::path& path) {
+  const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (!fd || ::fsync(fd.get()) != 0) return fail_errno(errno, "syncing directory " + path.native());
+  return {};
+}
+
+Status write_durably(const DurableFile& file, std::string_view bytes) {
+  const std::string& name = file.temporary.native();
+  // After a crash it can be a second link to the file itself, so it must not be truncated.
+  ::unlink(name.c_str());
+  const UniqueFd fd{::open(name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file.mode)};
+  if (!fd || ::fchmod(fd.get(), file.mode) != 0) return fail_errno(errno, "creating " + name);
+  Status done = write_all(fd.get(), bytes, "writing " + name);
+  if (done && ::fsync(fd.get()) != 0) done = fail_errno(errno, "syncing " + name);
+  if (done && (file.replaces ? ::rename : ::link)(name.c_str(), file.path.c_str()) != 0) {
+    const int error = errno;
+    done = fail_errno(error, fmt::format("renaming {} to {}", name, file.path.native()));
+    if (error == EEXIST) done.error().code = Code::kAlreadyExists;
+  }
+  if (!done || !file.replaces) ::unlink(name.c_str());
+  return done ? sync_directory(file.path.parent_path()) : done;
 }
 
 }  // namespace lvmd

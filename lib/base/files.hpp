@@ -39,4 +39,20 @@ namespace lvmd {
 [[nodiscard]] Status write_all_at(int fd, std::string_view bytes, off_t offset,
                                   std::string_view what);
 
+// Makes the creation, renaming and removal of the directory's entries durable.
+[[nodiscard]] Status sync_directory(const std::filesystem::path& path);
+
+struct DurableFile {
+  std::filesystem::path path;
+  // In the same directory, and not used by another writer. A crash can leave it behind.
+  std::filesystem::path temporary;
+  // The umask does not apply.
+  mode_t mode = 0600;
+  // If false, an existing file stays, and the result is AlreadyExists.
+  bool replaces = true;
+};
+
+// Writes the file atomically. After a successful return, it survives a power cut.
+[[nodiscard]] Status write_durably(const DurableFile& file, std::string_view bytes);
+
 }  // namespace lvmd

@@ -7,24 +7,13 @@
 #include <utility>
 
 #include "lib/api/backoff.hpp"
+#include "lib/base/line_splitter.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/watch_event.hpp"
 
 namespace lvmd::kube {
-
-std::vector<std::string> LineSplitter::feed(std::string_view piece) {
-  std::vector<std::string> lines;
-  for (std::size_t end = piece.find('\n'); end != std::string_view::npos; end = piece.find('\n')) {
-    partial_line_ += piece.substr(0, end);
-    piece.remove_prefix(end + 1);
-    if (!partial_line_.empty()) lines.push_back(std::exchange(partial_line_, {}));
-  }
-  partial_line_ += piece;
-  return lines;
-}
-
 namespace {
 
 using std::chrono::milliseconds;

@@ -15,16 +15,6 @@
 
 namespace lvmd::kube {
 
-// Splits a stream that arrives in chunks into lines.
-class LineSplitter {
- public:
-  // Returns the non-empty lines that `piece` completes, without their newlines.
-  [[nodiscard]] std::vector<std::string> feed(std::string_view piece);
-
- private:
-  std::string partial_line_;
-};
-
 // Names the resource that a Reflector watches, and receives its objects. Only the reflector's
 // thread calls it. Returning an Error, for an object that cannot be parsed, ends the list or watch.
 class ResourceHandler {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/line_splitter.hpp"
 #include "lib/kube/reflector.hpp"
 #include "lib/kube/watch_event.hpp"
 
@@ -16,9 +17,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   // The first byte is the length of the pieces.
   const std::size_t length = std::size_t{data[0]} + 1;
   const std::string_view stream{reinterpret_cast<const char*>(data + 1), size - 1};
-  kube::LineSplitter whole;
+  lvmd::LineSplitter whole;
   const std::vector<std::string> lines = whole.feed(stream);
-  kube::LineSplitter splitter;
+  lvmd::LineSplitter splitter;
   std::vector<std::string> pieced;
   for (std::size_t at = 0; at < stream.size(); at += length)
     for (std::string& line : splitter.feed(stream.substr(at, length)))

@@ -1,8 +1,6 @@
 #include "lvmd/lvm/state/group_identity.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,7 +8,6 @@
 
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
-#include "lib/base/unique_fd.hpp"
 
 namespace lvmd::state {
 
@@ -28,20 +25,12 @@ Status record_uuid(const std::filesystem::path& record, std::string_view uuid) {
     if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST)
       return fail_errno(errno, path.string());
   // A volume group name cannot contain '#', so the temporary name cannot collide.
-  std::string unfinished = record.string() + "#XXXXXX";
-  const UniqueFd file{::mkostemp(unfinished.data(), O_CLOEXEC)};
-  if (!file) return fail_errno(errno, record.string());
-  Status done = write_all(file.get(), fmt::format("{}\n", uuid), record.string());
-  if (done && (::fsync(file.get()) != 0 ||
-               (::link(unfinished.c_str(), record.c_str()) != 0 && errno != EEXIST)))
-    done = std::unexpected(errno_error(errno, record.string()));
-  ::unlink(unfinished.c_str());
-  if (!done) return done;
-  for (const std::filesystem::path& path : {directory, directory.parent_path()}) {
-    const UniqueFd opened{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-    if (!opened || ::fsync(opened.get()) != 0) return fail_errno(errno, path.string());
-  }
-  return {};
+  const auto temporary = fmt::format("{}#{}", record.native(), ::gettid());
+  Status done = write_durably({.path = record, .temporary = temporary, .replaces = false},
+                              fmt::format("{}\n", uuid));
+  // The process that wrote it first may not have synced the directory yet.
+  if (!done && done.error().code == Code::kAlreadyExists) done = sync_directory(directory);
+  return done ? sync_directory(directory.parent_path()) : done;
 }
 
 Status check_uuid(std::string_view volume_group, const std::string& recorded,

@@ -38,13 +38,13 @@ StepResult<Snapshot> create_file_backup(const Task& task, const SnapshotTags& ta
                   fmt::format("volume {}: {}", task.volume.name, mounted.error().message));
   task.record().step("copying");
   BackupSummary summary;
-  const LineSplitter lines{[&](std::string_view line) -> std::optional<TransferFailure> {
+  const auto lines = by_lines([&](std::string_view line) -> std::optional<TransferFailure> {
     const OutputMessage message = parse_output(line);
     if (const auto* status = std::get_if<StatusMessage>(&message))
       return update_progress(task, *status);
     if (const auto* end = std::get_if<BackupSummary>(&message)) summary = *end;
     return std::nullopt;
-  }};
+  });
   // Stops restic before it makes an incomplete snapshot.
   const auto on_error = [&task](const ErrorLine& error) -> std::optional<TransferFailure> {
     if (!error.about_file) return std::nullopt;

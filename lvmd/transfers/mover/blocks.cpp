@@ -103,11 +103,12 @@ StepResult<Snapshot> create_block_backup(const Task& task, const SnapshotTags& t
   task.transfer().mutable_progress()->set_total_bytes(task.volume.size_bytes);
   BlockSource source{task, task.volume.size_bytes};
   std::string snapshot_id;
-  const LineSplitter lines{[&snapshot_id](std::string_view line) -> std::optional<TransferFailure> {
-    const OutputMessage message = parse_output(line);
-    if (const auto* end = std::get_if<BackupSummary>(&message)) snapshot_id = end->snapshot_id;
-    return std::nullopt;
-  }};
+  const auto lines =
+      by_lines([&snapshot_id](std::string_view line) -> std::optional<TransferFailure> {
+        const OutputMessage message = parse_output(line);
+        if (const auto* end = std::get_if<BackupSummary>(&message)) snapshot_id = end->snapshot_id;
+        return std::nullopt;
+      });
   const auto ended = task.restic.call({.name = "backup",
                                        .command = task.restic.commands().back_up_blocks(tags),
                                        .reads_are_progress = false,

@@ -15,6 +15,7 @@
 #include <system_error>
 
 #include "lib/base/files.hpp"
+#include "lib/base/line_splitter.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/transfers/record/location.hpp"
@@ -75,15 +76,12 @@ v1::TransferError explain_line(ResticFailure restic_failure, const std::string& 
 
 }  // namespace
 
-std::optional<TransferFailure> LineSplitter::operator()(std::string_view bytes) {
-  rest_ += bytes;
-  std::size_t begin = 0;
-  std::optional<TransferFailure> failure;
-  for (std::size_t end = 0; !failure && (end = rest_.find('\n', begin)) != std::string::npos;
-       begin = end + 1)
-    failure = on_line_(std::string_view{rest_}.substr(begin, end - begin));
-  rest_.erase(0, begin);
-  return failure;
+OutputHandler by_lines(OutputHandler on_line) {
+  return [handle = std::move(on_line), lines = LineSplitter{}](std::string_view bytes) mutable {
+    for (const std::string& line : lines.feed(bytes))
+      if (auto failure = handle(line)) return failure;
+    return std::optional<TransferFailure>{};
+  };
 }
 
 Restic::Restic(const internal::MoverJob& job, const SecretFiles& files, Supervision& supervision)

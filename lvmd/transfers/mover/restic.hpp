@@ -17,6 +17,8 @@
 
 namespace lvmd::transfers::mover {
 
+using OutputHandler = std::function<std::optional<TransferFailure>(std::string_view)>;
+
 // One invocation of restic. See Program in program.hpp for the members that are not described here.
 struct ResticCall {
   // The name of the command in messages, such as "backup".
@@ -27,7 +29,7 @@ struct ResticCall {
   bool with_capabilities = false;
   // Exit codes that the caller handles.
   std::vector<int> expected_exit_codes{0};
-  std::function<std::optional<TransferFailure>(std::string_view)> on_output{};
+  OutputHandler on_output{};
   // Receives each line of standard error. Returning a failure ends the transfer.
   std::function<std::optional<TransferFailure>(const ErrorLine&)> on_error{};
   std::function<StepResult<std::string>()> input{};
@@ -80,16 +82,7 @@ class Restic {
   std::vector<std::string> locks_;
 };
 
-// Splits a stream into lines and passes each to `on_line`. Buffers an incomplete last line.
-class LineSplitter {
- public:
-  explicit LineSplitter(std::function<std::optional<TransferFailure>(std::string_view)> on_line)
-      : on_line_(std::move(on_line)) {}
-  [[nodiscard]] std::optional<TransferFailure> operator()(std::string_view bytes);
-
- private:
-  std::function<std::optional<TransferFailure>(std::string_view)> on_line_;
-  std::string rest_;
-};
+// Returns a handler that passes each complete line of the output to `on_line`.
+[[nodiscard]] OutputHandler by_lines(OutputHandler on_line);
 
 }  // namespace lvmd::transfers::mover

@@ -87,14 +87,14 @@ StepResult<void> make_file_system(const Task& task, const std::string& type) {
 // A run of `restic restore`, which stores its summary in `summary`.
 ResticCall restore_call(const Task& task, std::string_view name, CommandLine command,
                         std::optional<RestoreSummary>& summary) {
-  const LineSplitter lines{
-      [&task, &summary](std::string_view line) -> std::optional<TransferFailure> {
+  const auto lines =
+      by_lines([&task, &summary](std::string_view line) -> std::optional<TransferFailure> {
         const OutputMessage message = parse_output(line);
         if (const auto* status = std::get_if<StatusMessage>(&message))
           return update_progress(task, *status);
         if (const auto* end = std::get_if<RestoreSummary>(&message)) summary = *end;
         return std::nullopt;
-      }};
+      });
   return {.name = name,
           .command = std::move(command),
           .reads_are_progress = false,
@@ -110,7 +110,7 @@ std::unexpected<TransferFailure> no_summary(const Task& task, std::string_view n
 // A run of `restic ls`. Fails at the first file on the volume whose type, owner, mode, size or time
 // differs from that in the snapshot.
 ResticCall metadata_call(const Task& task, const std::string& snapshot_id) {
-  const LineSplitter lines{[&task](std::string_view line) -> std::optional<TransferFailure> {
+  const auto lines = by_lines([&task](std::string_view line) -> std::optional<TransferFailure> {
     const auto node = parse_node(line);
     task.record().reset_stall_timer();
     if (!node || node->type == 0 || had_invalid_utf8(node->path)) return std::nullopt;
@@ -125,7 +125,7 @@ ResticCall metadata_call(const Task& task, const std::string& snapshot_id) {
                               Redactor{task.job.credentials()}(node->path), task.volume.name,
                               *differs))
         .error();
-  }};
+  });
   return {
       .name = "ls", .command = task.restic.commands().list_files(snapshot_id), .on_output = lines};
 }

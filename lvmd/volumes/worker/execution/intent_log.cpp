@@ -1,6 +1,5 @@
 #include "lvmd/volumes/worker/execution/intent_log.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,18 +11,11 @@
 
 #include "lib/base/files.hpp"
 #include "lib/base/state_directory.hpp"
-#include "lib/base/unique_fd.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
 
 namespace fs = std::filesystem;
-
-Status sync_directory(const fs::path& path) {
-  const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  if (!fd || ::fsync(fd.get()) != 0) return fail_errno(errno, path.string());
-  return {};
-}
 
 Status make_directory(const fs::path& path) {
   if (std::error_code error; !fs::exists(path.parent_path(), error))
@@ -34,13 +26,7 @@ Status make_directory(const fs::path& path) {
 }
 
 Status write_whole(const fs::path& path, std::string_view text) {
-  const fs::path unfinished = path.parent_path() / kUnfinishedIntent;
-  const UniqueFd fd{::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
-  if (!fd) return fail_errno(errno, unfinished.string());
-  RETURN_IF_ERROR(write_all(fd.get(), text, unfinished.string()));
-  if (::fsync(fd.get()) != 0 || ::rename(unfinished.c_str(), path.c_str()) != 0)
-    return fail_errno(errno, path.string());
-  return sync_directory(path.parent_path());
+  return write_durably({.path = path, .temporary = path.parent_path() / kUnfinishedIntent}, text);
 }
 
 }  // namespace

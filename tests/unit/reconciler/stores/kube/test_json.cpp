@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "lib/base/line_splitter.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/object_json.hpp"
 #include "lib/kube/reflector.hpp"
@@ -238,7 +239,7 @@ TEST_CASE("a message that is not UTF-8 can be written all the same", "[reconcile
 }
 
 TEST_CASE("lines are put together from any pieces", "[reconciler][kube]") {
-  LineSplitter splitter;
+  lvmd::LineSplitter splitter;
   CHECK(splitter.feed("{\"a\"").empty());
   CHECK(splitter.feed(":1}\n\n{\"b\":2}\n{\"c") ==
         std::vector<std::string>{"{\"a\":1}", "{\"b\":2}"});
