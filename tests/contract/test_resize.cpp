@@ -37,7 +37,7 @@ TEST_CASE("a resize to the current size or less changes nothing [P-RESIZE-2]", "
   }
 }
 
-TEST_CASE("growth beyond GetFreeBytes is RESOURCE_EXHAUSTED [P-RESIZE-3]", "[contract]") {
+TEST_CASE("expansion beyond GetFreeBytes is RESOURCE_EXHAUSTED [P-RESIZE-3]", "[contract]") {
   const std::string device_class = GENERATE("thick", "thin");
   Scratch scratch;
   CAPTURE(device_class);

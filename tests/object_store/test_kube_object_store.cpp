@@ -102,7 +102,7 @@ TEST_CASE("a real API server changes the size only of the object that was read [
   check_growth(*world.store, world.others);
 }
 
-TEST_CASE("a real API server removes only the object that is meant [C-KUBE-1]", "[csi]") {
+TEST_CASE("a real API server enforces the preconditions of a deletion [C-KUBE-1]", "[csi]") {
   World world;
   check_removal(*world.store, world.others);
 }

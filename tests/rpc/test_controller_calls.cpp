@@ -81,7 +81,7 @@ TEST_CASE("the capabilities are the calls that are served [C-CALL-1, C-CALL-2]",
   CHECK(send(*rig.controller, &Stub::ControllerModifyVolume).code() == Code::kInvalidArgument);
 }
 
-TEST_CASE("a call that waits ends shortly before its client's deadline [C-CALL-3, C-WAIT-2]",
+TEST_CASE("a waiting call returns shortly before the client's deadline [C-CALL-3, C-WAIT-2]",
           "[rpc][csi]") {
   ControllerRig rig;
   rig.objects.reconciler = FakeObjects::wait;

@@ -65,8 +65,10 @@ TEST_CASE("the sidecars connect to a Unix socket, also after a crash left one [C
   (*server)->Shutdown();
 }
 
-TEST_CASE("a file at the path of the socket stays, and an unusable directory is named [C-SERVE-3]",
-          "[rpc][csi]") {
+TEST_CASE(
+    "the server keeps a regular file at the socket path, and reports a missing directory "
+    "[C-SERVE-3]",
+    "[rpc][csi]") {
   const Directory directory;
   const controller::test::FakeObjects objects;
   controller::CallRunner runner;

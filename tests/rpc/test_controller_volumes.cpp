@@ -84,7 +84,7 @@ TEST_CASE("an object names its claim, which a repeated request need not match [C
   CHECK(claim_after("pvc-invalid", "two words").empty());
 }
 
-TEST_CASE("growth: a block device needs no step on the node, and nothing shrinks [C-GROW-4]",
+TEST_CASE("a block volume needs no node expansion, and a volume never shrinks [C-GROW-4]",
           "[rpc][csi]") {
   ControllerRig rig;
   csi_v1::ControllerExpandVolumeRequest expand;
@@ -127,7 +127,7 @@ TEST_CASE("a wrong request creates no object [C-CAP-1, C-PARAM-2, C-SIZE-1]", "[
   CHECK(rig.objects.requests == std::vector<std::string>{"list"});
 }
 
-TEST_CASE("a volume begins with the content of a volume or a snapshot [C-OBJ-5]", "[rpc][csi]") {
+TEST_CASE("CreateVolume accepts a volume or a snapshot as content source [C-OBJ-5]", "[rpc][csi]") {
   ControllerRig rig;
   rig.objects.add(sample_volume("origin"));
   rig.objects.add(sample_snapshot("snapshot-1", "origin"));
@@ -234,7 +234,7 @@ TEST_CASE("volumes with a problem are listed page by page [C-VOL-4, C-LIST-4]", 
   CHECK(send(*rig.controller, &Stub::ControllerGetVolumeHealth, one).code() == Code::kNotFound);
 }
 
-TEST_CASE("the free capacity is that of node, class and capabilities [C-CAPA-1, C-CAPA-2]",
+TEST_CASE("GetCapacity depends on node, class and capabilities [C-CAPA-1, C-CAPA-2]",
           "[rpc][csi]") {
   ControllerRig rig;
   rig.objects.set_nodes({{.name = "n1", .capacities = {{"00default", 7}, {"ssd", 10}}},

@@ -90,8 +90,7 @@ constexpr auto kWrong = std::to_array<Wrong>({
 
 }  // namespace
 
-TEST_CASE("a wrong argument of a call is refused by its name, and no mounter starts [P-CSI-20]",
-          "[rpc]") {
+TEST_CASE("the error names the invalid argument, and no mounter starts [P-CSI-20]", "[rpc]") {
   NodeUnderTest under_test;
   for (const Wrong& wrong : kWrong) {
     CAPTURE(wrong.what);
@@ -160,7 +159,7 @@ TEST_CASE("publishing is read-only if the call or the access mode says so [P-CSI
   CHECK(job.publish().staging().kind() == internal::KubeletTarget::STAGING);
 }
 
-TEST_CASE("publishing for a single writer says so to the mounter [P-CSI-22]", "[rpc]") {
+TEST_CASE("the mounter's job carries the single-writer access mode [P-CSI-22]", "[rpc]") {
   NodeUnderTest under_test;
   auto request = publish_request();
   auto& mode = *request.mutable_volume_capability()->mutable_access_mode();
@@ -213,7 +212,7 @@ TEST_CASE("two calls at once for one volume: the second one is aborted [P-CSI-21
   CHECK(under_test.call(&Stub::NodePublishVolume, publish_request()).ok());
 }
 
-TEST_CASE("a call whose caller has left holds its volume until its end [P-CSI-21]", "[rpc]") {
+TEST_CASE("a cancelled call locks its volume until the mounter finishes [P-CSI-21]", "[rpc]") {
   NodeUnderTest under_test;
   under_test.node->mounters().hold();
   grpc::ClientContext context;
@@ -268,7 +267,7 @@ TEST_CASE("a raw block volume has no file system to grow [P-CSI-24]", "[rpc]") {
   CHECK(under_test.node->mounters().jobs().empty());
 }
 
-TEST_CASE("the statistics have bytes, and inodes if there is a number of them [P-CSI-25]",
+TEST_CASE("volume stats report bytes, and inodes if the file system counts them [P-CSI-25]",
           "[rpc]") {
   NodeUnderTest under_test;
   internal::MountReply reply;

@@ -54,8 +54,7 @@ TEST_CASE("the health of a volume has the errors of its file system [P-CSI-28]",
   CHECK(under_test.job().has_usage());
 }
 
-TEST_CASE("the health of a volume that is mounted nowhere is that of its device [P-CSI-28]",
-          "[rpc]") {
+TEST_CASE("an unmounted volume reports the health of its device [P-CSI-28]", "[rpc]") {
   NodeUnderTest under_test;
   internal::MountReply reply;
   *reply.mutable_error() = ipc::to_proto(
@@ -79,7 +78,7 @@ TEST_CASE("the health of a volume that is mounted nowhere is that of its device 
   CHECK(under_test.node->mounters().jobs().size() == jobs);
 }
 
-TEST_CASE("the health of a volume needs its handle, and paths of kubelet [P-CSI-20, P-CSI-28]",
+TEST_CASE("a health request needs a volume handle and kubelet paths [P-CSI-20, P-CSI-28]",
           "[rpc]") {
   NodeUnderTest under_test;
   csi::v1::NodeGetVolumeHealthRequest request;

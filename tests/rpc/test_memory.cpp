@@ -116,8 +116,7 @@ TEST_CASE("names that are not UTF-8 are refused, and do not fill the log [P-SOCK
   CHECK_FALSE(node->log().contains("UTF-8"));
 }
 
-TEST_CASE("the log has a part of a caller's calls, and the number of the others [P-SOCK-26]",
-          "[rpc]") {
+TEST_CASE("the log rate-limits a caller and counts the suppressed entries [P-SOCK-26]", "[rpc]") {
   constexpr int kCalls = 200;
   const auto node = start_node();
   Client client{node->socket()};

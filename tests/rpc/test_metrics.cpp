@@ -51,7 +51,7 @@ TEST_CASE("a scrape has the metrics of groups, calls and restarts [P-METRIC-1]",
   CHECK_FALSE(text.contains("pvc-1"));
 }
 
-TEST_CASE("silent and broken scrapers delay neither other scrapers nor the end [P-METRIC-1]",
+TEST_CASE("idle and broken scrapers delay neither other scrapers nor shutdown [P-METRIC-1]",
           "[rpc]") {
   const auto measure = [] {
     const auto node = start_node_with_metrics();

@@ -28,7 +28,7 @@ v1::GetUsageRequest usage_request(const std::string& device_class, const std::st
 
 }  // namespace
 
-TEST_CASE("a file system grows by a job with the device, and both sizes are returned [P-MOUNT-16]",
+TEST_CASE("file system expansion sends the mounter the device and returns both sizes [P-MOUNT-16]",
           "[rpc]") {
   const auto node = node_with_volume();
   Client client{node->socket()};
@@ -81,7 +81,7 @@ TEST_CASE("a mounter's refusal to grow arrives with its reason [P-MOUNT-17]", "[
   CHECK(refused.metadata.at("lv") == "one");
 }
 
-TEST_CASE("a deadline ends the call, and the growth goes on [P-MOUNT-14, P-MOUNT-16]", "[rpc]") {
+TEST_CASE("file system expansion continues after a timeout [P-MOUNT-14, P-MOUNT-16]", "[rpc]") {
   const auto node = node_with_volume();
   Client client{node->socket()};
   node->mounters().hold();
@@ -94,7 +94,7 @@ TEST_CASE("a deadline ends the call, and the growth goes on [P-MOUNT-14, P-MOUNT
   CHECK(client.grow_file_system(grow_request("thick", "one")).ok());
 }
 
-TEST_CASE("the usage is what the mounter found at the device and target [P-MOUNT-18, P-MOUNT-19]",
+TEST_CASE("GetUsage returns the mounter's result for device and target [P-MOUNT-18, P-MOUNT-19]",
           "[rpc]") {
   const auto node = node_with_volume();
   Client client{node->socket()};
@@ -128,7 +128,7 @@ TEST_CASE("the usage is what the mounter found at the device and target [P-MOUNT
   CHECK(job.usage().device().minor() == volume.dev_minor());
 }
 
-TEST_CASE("a usage needs an existing, active volume and a target below a root [P-MOUNT-18]",
+TEST_CASE("GetUsage needs an existing, active volume and a target below a root [P-MOUNT-18]",
           "[rpc]") {
   const auto node = node_with_volume();
   Client client{node->socket()};
@@ -151,7 +151,7 @@ TEST_CASE("a usage needs an existing, active volume and a target below a root [P
   CHECK(node->mounters().jobs().empty());
 }
 
-TEST_CASE("a usage that hangs delays no other call [P-MOUNT-14, P-MOUNT-18]", "[rpc]") {
+TEST_CASE("a hanging GetUsage delays no other call [P-MOUNT-14, P-MOUNT-18]", "[rpc]") {
   const auto node = node_with_volume();
   Client client{node->socket()};
   REQUIRE(client.create(create_request("thick", "two", kExtent)).ok());

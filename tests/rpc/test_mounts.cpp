@@ -283,7 +283,7 @@ TEST_CASE("a mounter that dies makes its call UNAVAILABLE, and the next call suc
   CHECK(client.mount(mount_request("thick", "one")).ok());
 }
 
-TEST_CASE("an error of the supervisor is the answer", "[rpc]") {
+TEST_CASE("Mount returns the supervisor's error", "[rpc]") {
   const auto node = node_with_volume();
   Client client{node->socket()};
   node->mounters().refuse_next(
@@ -294,7 +294,7 @@ TEST_CASE("an error of the supervisor is the answer", "[rpc]") {
   CHECK(client.mount(mount_request("thick", "one")).ok());
 }
 
-TEST_CASE("a hanging mount does not delay the server's end [P-MOUNT-14, P-STOP-2]", "[rpc]") {
+TEST_CASE("a hanging mount does not delay server shutdown [P-MOUNT-14, P-STOP-2]", "[rpc]") {
   const auto node = node_with_volume();
   Client client{node->socket()};
   node->mounters().hold();

@@ -76,8 +76,7 @@ TEST_CASE("a volume is created with its owner in one command [P-OWNER-2]", "[rpc
   CHECK(listed(stage.client, "thin", "one").tags().empty());
 }
 
-TEST_CASE("the owner does not count for whether a request is identical [P-OWNER-3, P-IDEM-3]",
-          "[rpc]") {
+TEST_CASE("the idempotency check ignores the owner [P-OWNER-3, P-IDEM-3]", "[rpc]") {
   Stage stage;
   const client::VolumeName one{.name = "one", .device_class = "thick"};
   REQUIRE(stage.service->create({.volume = one, .size = {kExtent}, .owner = kOwner}));
@@ -108,7 +107,7 @@ TEST_CASE("an invalid owner, and a volume that does not exist, are refused [P-OW
   CHECK(stage.listed().owner().empty());
 }
 
-TEST_CASE("the claim and the PersistentVolume are replaced with the owner [P-TAG-11]", "[rpc]") {
+TEST_CASE("SetOwner also replaces the claim and the PersistentVolume [P-TAG-11]", "[rpc]") {
   Stage stage;
   const client::VolumeName one{.name = "one", .device_class = "thick"};
   REQUIRE(stage.service->create(
@@ -197,7 +196,7 @@ TEST_CASE("each group is listed with its health and its degraded volumes [P-OWNE
   CHECK(eventually([&] { return !condition("vg_thick").is_serving; }));
 }
 
-TEST_CASE("owners are on the full socket only [P-OWNER-5]", "[rpc]") {
+TEST_CASE("the read-only socket does not serve the owner calls [P-OWNER-5]", "[rpc]") {
   Stage stage;
   Client reader{stage.node->read_only_socket()};
   CHECK(reader.list_volumes().code == Code::kUnimplemented);

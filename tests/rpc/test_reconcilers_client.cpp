@@ -91,7 +91,7 @@ TEST_CASE("the use of volumes is reported at once, until a stop [R-CSI-2]", "[rp
   CHECK(ended.error().code == Code::kCancelled);
 }
 
-TEST_CASE("an lvmd without the call is told from one that is away [R-CSI-2]", "[rpc]") {
+TEST_CASE("the client distinguishes UNIMPLEMENTED from an unreachable lvmd [R-CSI-2]", "[rpc]") {
   const auto node = start_node();
   // The read-only socket has no MountService.
   const auto without = client::make_volume_use_client(node->read_only_socket());

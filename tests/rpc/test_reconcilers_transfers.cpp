@@ -206,8 +206,9 @@ TEST_CASE("a transfer is watched to its end [R-ONLINE-7]", "[rpc]") {
   CHECK(phases == std::vector<TransferPhase>{TransferPhase::kRunning, TransferPhase::kSucceeded});
 }
 
-TEST_CASE("an unused socket is reported as unreachable, and a stop ends every call [R-FAIL-9]",
-          "[rpc]") {
+TEST_CASE(
+    "a missing socket is reported as unreachable, and a stopped client cancels calls [R-FAIL-9]",
+    "[rpc]") {
   const auto nobody = client::make_transfer_client("/nonexistent/lvmd.sock", 20s);
   const auto told = nobody->get({Operation::kBackup, "uid-s"});
   REQUIRE_FALSE(told.has_value());

@@ -107,8 +107,7 @@ TEST_CASE("a volume is created with the tag of its restore, in one command [P-XF
   CHECK(stage.marks("new") == std::vector<std::string>{"lvmd.v1:restore=r"});
 }
 
-TEST_CASE("an id that no restore can have is no tag of a new volume [P-XFER-1, P-XFER-25]",
-          "[rpc]") {
+TEST_CASE("CreateLV rejects an invalid restore id [P-XFER-1, P-XFER-25]", "[rpc]") {
   MarkStage stage;
   const auto service = client::make_lvmd_client(stage.node->socket());
   for (const char* const id : {"two words", "a/b", ".a"}) {

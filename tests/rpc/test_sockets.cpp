@@ -109,7 +109,7 @@ TEST_CASE("the read-only socket has no LVService and no MountService [P-SOCK-2]"
   CHECK(std::ranges::count(services.response, "proto.LVService") == 0);
 }
 
-TEST_CASE("hundreds of connections come and go", "[rpc]") {
+TEST_CASE("the server accepts hundreds of short-lived connections", "[rpc]") {
   const auto node = start_node();
   for (int round = 0; round < 3; ++round) {
     std::vector<std::unique_ptr<Client>> clients;

@@ -65,7 +65,7 @@ TEST_CASE("open streams end with UNAVAILABLE and the server within 2 s [P-STOP-2
   CHECK(takes_less_than(2s, measure));
 }
 
-TEST_CASE("silent clients do not delay the end [P-STOP-2]", "[rpc]") {
+TEST_CASE("idle clients do not delay shutdown [P-STOP-2]", "[rpc]") {
   const auto measure = [] {
     const auto node = start_node();
     const UniqueFd mute = connect_to(node->socket());

@@ -227,7 +227,7 @@ TEST_CASE("a transfer above max-running is refused, and starts nothing [P-XFER-1
   CHECK(eventually([&] { return stage.client.start_backup(backup_request("three")).ok(); }));
 }
 
-TEST_CASE("an error of the supervisor that starts a mover is the answer [P-XFER-1]", "[rpc]") {
+TEST_CASE("a start returns the supervisor's error if the mover cannot start [P-XFER-1]", "[rpc]") {
   TransferStage stage;
   stage.node->movers().refuse_with(
       make_error(Code::kUnavailable, "the mover was not started").because("MOVER_NOT_STARTED"));

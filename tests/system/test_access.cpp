@@ -65,7 +65,7 @@ TEST_CASE("an exported group is unavailable [P-STATE-1]", "[.][long]") {
   CHECK(reader.read(access).group);
 }
 
-TEST_CASE("two devices with one PV id are told apart from a state [P-STATE-1]", "[.][long]") {
+TEST_CASE("the reader refuses two devices with the same PV UUID [P-STATE-1]", "[.][long]") {
   const LoopGroup group{"vgd_twin", 1};
   state::VgReader reader{group.name(), "/usr/sbin/lvm"};
   const std::string copy =
@@ -75,7 +75,7 @@ TEST_CASE("two devices with one PV id are told apart from a state [P-STATE-1]", 
   must("losetup -d " + copy + "; rm /run/loops/twin");
 }
 
-TEST_CASE("a group for a lock daemon is unavailable [P-STATE-1]", "[.][long][layouts]") {
+TEST_CASE("a group that needs a lock daemon is unavailable [P-STATE-1]", "[.][long][layouts]") {
   const LoopGroup group{"vgd_shared", 1};
   state::VgReader reader{group.name(), "/usr/sbin/lvm"};
   const model::VgAccess access = group.access();

@@ -198,7 +198,7 @@ TEST_CASE("the available space is exact for equal empty PVs [P-AVAIL-2]", "[.][l
   check_offers(Pvs::kEmpty, 0, 4);
 }
 
-TEST_CASE("LVM decides a creation above the available space [P-AVAIL-2, P-CREATE-5, P-CREATE-6]",
+TEST_CASE("LVM decides if a size above GetFreeBytes fits [P-AVAIL-2, P-CREATE-5, P-CREATE-6]",
           "[.][long]") {
   using contract::kMiB;
   // Each PV has 10 extents of 1 MiB.
@@ -230,7 +230,7 @@ TEST_CASE("LVM decides a creation above the available space [P-AVAIL-2, P-CREATE
   CHECK(client.remove(contract::remove_request("bound", "above")).ok());
 }
 
-TEST_CASE("LVM makes nothing in a group that misses a PV, and removes there [P-STATE-5]",
+TEST_CASE("lvcreate fails and lvremove works in a group with a missing PV [P-STATE-5]",
           "[.][long]") {
   const auto lvm = lvm::LvmSession::open();
   REQUIRE(lvm);

@@ -66,7 +66,7 @@ TEST_CASE("each example of the manual for volumes works as pasted", "[.][long]")
   CHECK(done.exit_code == 0);
 }
 
-TEST_CASE("who isn't in the group is not let in [P-SOCK-4]", "[system]") {
+TEST_CASE("lvmd refuses a user outside the socket's group [P-SOCK-4]", "[system]") {
   const std::string call = "grpcurl -plaintext -max-time 5 unix://";
   must(
       "id outsider >/dev/null 2>&1 || useradd -M outsider; id reader >/dev/null 2>&1 || useradd -M "
@@ -80,7 +80,7 @@ TEST_CASE("who isn't in the group is not let in [P-SOCK-4]", "[system]") {
             .exit_code == 0);
 }
 
-TEST_CASE("lvmd explains itself", "[system]") {
+TEST_CASE("lvmd supports --version, --help and check-config", "[system]") {
   CHECK(output_of("lvmd --version").starts_with("lvmd "));
   CHECK(output_of("lvmd --help").contains("check-config"));
   CHECK(output_of("lvmd check-config /etc/topolvm/lvmd.yaml").contains("ok"));

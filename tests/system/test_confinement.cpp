@@ -45,7 +45,7 @@ TEST_CASE("the server sees no network, no IPC and no block device of the host [E
             .exit_code == 0);
 }
 
-TEST_CASE("the observer keeps what reading needs [E-SAFE-1]", "[system]") {
+TEST_CASE("the observer drops capabilities and cannot gain privileges [E-SAFE-1]", "[system]") {
   const int pid = pid_of("lvmd-observer vg_thick");
   REQUIRE(pid != 0);
   CHECK(status_of(pid, "CapEff") == status_of(pid, "CapBnd"));
@@ -55,7 +55,7 @@ TEST_CASE("the observer keeps what reading needs [E-SAFE-1]", "[system]") {
   CHECK((effective & ((1ULL << 12U) | (1ULL << 19U) | (1ULL << 16U))) == 0);
 }
 
-TEST_CASE("without memory the server goes first and a worker last [P-RUN-21]", "[system]") {
+TEST_CASE("the server has a higher OOM score than a worker [P-RUN-21]", "[system]") {
   const auto score_of = [](int pid) {
     return output_of("cat /proc/" + std::to_string(pid) + "/oom_score_adj");
   };
@@ -84,13 +84,13 @@ TEST_CASE("lvmd has no higher priority than other services", "[system]") {
   CHECK(nice_of("lvmd-server") == "0");
 }
 
-TEST_CASE("the server's memory has a limit, and lvmd outlives it [P-SOCK-25]", "[.][long]") {
+TEST_CASE("the server has a data size limit of 1 GiB [P-SOCK-25]", "[.][long]") {
   const int pid = pid_of("lvmd-server");
   CHECK(output_of("awk '/Max data size/ {print $4, $5}' /proc/" + std::to_string(pid) +
                   "/limits") == "1073741824 1073741824");
 }
 
-TEST_CASE("what credentials pass through leaves no core and is nobody's to read [P-XFER-5]",
+TEST_CASE("supervisor and server disable core dumps, and root owns their environ files [P-XFER-5]",
           "[system]") {
   const int supervisor =
       std::stoi(output_of("systemctl show --value --property MainPID lvmd.service"));
@@ -104,8 +104,7 @@ TEST_CASE("what credentials pass through leaves no core and is nobody's to read 
   }
 }
 
-TEST_CASE("the records of transfers are the server's to read, and nobody's else [P-XFER-3]",
-          "[system]") {
+TEST_CASE("only root and the server can read the transfer records [P-XFER-3]", "[system]") {
   CHECK(output_of("stat -c '%a %U %G' /run/lvmd/transfers") == "750 root lvmd-server");
   CHECK(shell("setpriv --reuid lvmd-server --regid lvmd-server --clear-groups "
               "ls /run/lvmd/transfers")
@@ -113,7 +112,7 @@ TEST_CASE("the records of transfers are the server's to read, and nobody's else 
   CHECK(shell("setpriv --reuid nobody --clear-groups ls /run/lvmd/transfers").exit_code != 0);
 }
 
-TEST_CASE("systemd's opinion of the unit", "[system]") {
+TEST_CASE("systemd-analyze security rates lvmd.service", "[system]") {
   const std::string report = output_of("systemd-analyze security --no-pager lvmd.service");
   WARN(report);
   CHECK(report.contains("Overall exposure level"));

@@ -120,7 +120,7 @@ TEST_CASE("with lvmd-csi.socket, kubelet finds the driver and calls it [P-CSI-1,
   CHECK(shell(std::string{"ls "} + kCsiSocket + " " + kRegistrationSocket).exit_code == 2);
 }
 
-TEST_CASE("csi without its sockets stops the start, naming path and unit [P-CSI-2]", "[.][long]") {
+TEST_CASE("without its CSI sockets lvmd fails, naming path and unit [P-CSI-2]", "[.][long]") {
   const CsiInFile csi{"csi: {}"};
   const Done restarted = shell("systemctl restart lvmd.service");
   const std::string journal = output_of("journalctl -u lvmd.service --no-pager -n 30 -o cat");

@@ -81,7 +81,7 @@ TEST_CASE("a file system that is not new keeps the mode of its root directory [P
   }
 }
 
-TEST_CASE("a volume with another content than requested is not staged [P-CSI-31]", "[system]") {
+TEST_CASE("staging refuses a volume with other content than requested [P-CSI-31]", "[system]") {
   CsiStage stage;
   const std::string name = stage.mounts.volume();
   must("mkfs.xfs -q " + device_of(name));
@@ -90,10 +90,8 @@ TEST_CASE("a volume with another content than requested is not staged [P-CSI-31]
   CHECK(mount_in(stage.run(stage.staging_of(name))).fs_type() == "xfs");
 }
 
-TEST_CASE(
-    "a staging target that is taken, or is missing with its parent, is refused [P-CSI-30, "
-    "P-CSI-34]",
-    "[system]") {
+TEST_CASE("staging refuses a target that is in use or has no parent directory [P-CSI-30, P-CSI-34]",
+          "[system]") {
   CsiStage stage;
   const std::string name = stage.mounts.volume();
   const std::string target = stage.path(stage.staging);
@@ -214,8 +212,7 @@ TEST_CASE("a volume whose staging target is taken is not published [P-CSI-37]", 
   must("umount " + stage.path(stage.staging));
 }
 
-TEST_CASE("a volume that TopoLVM has mounted for a pod is published already [P-CSI-38]",
-          "[system]") {
+TEST_CASE("publishing accepts an existing pod mount from TopoLVM [P-CSI-38]", "[system]") {
   CsiStage stage;
   const std::string name = stage.mounts.volume();
   const std::string target = stage.path(CsiStage::mount_of("a"));
@@ -229,7 +226,7 @@ TEST_CASE("a volume that TopoLVM has mounted for a pod is published already [P-C
   static_cast<void>(mount_in(stage.run(stage.staging_of(name))));
 }
 
-TEST_CASE("a copy of an xfs is staged beside it, also if it is no snapshot [P-CSI-34]",
+TEST_CASE("staging mounts an xfs copy with nouuid, even if not marked as a snapshot [P-CSI-34]",
           "[.][long]") {
   CsiStage stage;
   const std::string name = stage.mounts.volume();
@@ -288,7 +285,7 @@ TEST_CASE("the device of a volume is published as a file of the pod [P-CSI-39]",
         other);
 }
 
-TEST_CASE("a device is read-only while it is published read-only alone [P-CSI-40]", "[.][long]") {
+TEST_CASE("a device is read-only while all its publications are [P-CSI-40]", "[.][long]") {
   CsiStage stage;
   const std::string name = stage.mounts.volume();
   const auto is_read_only = [&name] {
@@ -311,7 +308,7 @@ TEST_CASE("a device is read-only while it is published read-only alone [P-CSI-40
   must("printf x | dd of=" + writer.target() + " conv=notrunc,fsync status=none");
 }
 
-TEST_CASE("a volume that only kubelet uses has a usage and grows [P-CSI-43]", "[.][long]") {
+TEST_CASE("usage and expansion work with only kubelet mounts [P-CSI-43]", "[.][long]") {
   CsiStage stage;
   const std::string name = stage.mounts.volume();
   const auto pod = CsiStage::mount_of("a");

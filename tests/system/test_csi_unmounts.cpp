@@ -45,7 +45,7 @@ TEST_CASE(
   must("lvchange -ay vg_thick/" + name);
 }
 
-TEST_CASE("a directory that kubelet or a pod has filled stays [P-CSI-41]", "[system]") {
+TEST_CASE("unmounting keeps a directory that is not empty [P-CSI-41]", "[system]") {
   const CsiStage stage;
   const auto pod = CsiStage::mount_of("a");
   must("mkdir " + stage.path(pod) + " && touch " + stage.path(pod) + "/data");
@@ -107,7 +107,7 @@ TEST_CASE("a device is writable again after its last read-only publication [P-CS
   CHECK_FALSE(is_read_only());
 }
 
-TEST_CASE("staging mounts are released while pods keep the volume [P-CLI-11]", "[.][long]") {
+TEST_CASE("release-staging unmounts staging paths and keeps pod mounts [P-CLI-11]", "[.][long]") {
   CsiStage stage;
   const std::string name = stage.mounts.volume();
   const auto pod = CsiStage::mount_of("a");

@@ -39,7 +39,7 @@ std::string text_begin(const std::string& device) {
 }  // namespace
 
 TEST_CASE(
-    "a group that misses a PV does not serve, until the PV is back under another number "
+    "a group with a missing PV does not serve until the PV returns with a new device number "
     "[P-HEALTH-1, P-STATE-5, P-STATE-9]",
     "[.][long]") {
   ServedGroup served{"vg_damage", 2, kClass};
@@ -85,7 +85,7 @@ TEST_CASE(
   group.attach(1);
 }
 
-TEST_CASE("a PV without volumes that is back is used again, as LVM does [P-STATE-9]", "[.][long]") {
+TEST_CASE("a group serves again when a missing empty PV returns [P-STATE-9]", "[.][long]") {
   ServedGroup served{"vg_damage", 2, kClass};
   const LoopGroup& group = served.group();
   Client& client = served.client();
@@ -102,7 +102,7 @@ TEST_CASE("a PV without volumes that is back is used again, as LVM does [P-STATE
   CHECK(group_metric("missing_physical_volumes") == 0.0);
 }
 
-TEST_CASE("a growth that a disk refuses to write is no lack of space [P-RESIZE-3]", "[.][long]") {
+TEST_CASE("expansion on a read-only disk is INTERNAL [P-RESIZE-3]", "[.][long]") {
   ServedGroup served{"vg_damage", 1, kClass};
   Client& client = served.client();
   REQUIRE(client.create(create_request("damaged", "grows", 8 * kMiB)).ok());
@@ -115,7 +115,7 @@ TEST_CASE("a growth that a disk refuses to write is no lack of space [P-RESIZE-3
   CHECK(client.remove(remove_request("damaged", "grows")).ok());
 }
 
-TEST_CASE("a copy of a PV that appears stops its group, until it is gone [P-STATE-1]",
+TEST_CASE("a duplicate PV makes its group unavailable until it is removed [P-STATE-1]",
           "[.][long]") {
   ServedGroup served{"vg_damage", 1, kClass};
   Client& client = served.client();
@@ -138,7 +138,7 @@ TEST_CASE("a copy of a PV that appears stops its group, until it is gone [P-STAT
   CHECK(client.remove(remove_request("damaged", "stays")).ok());
 }
 
-TEST_CASE("a damaged copy of the metadata is told until it is repaired [P-STATE-9]", "[.][long]") {
+TEST_CASE("lvmd reports a damaged metadata copy until it is repaired [P-STATE-9]", "[.][long]") {
   ServedGroup served{"vg_damage", 2, kClass, "lvcreate -q -y -Wn -Zn -an -n stays -l 4 vg_damage"};
   const std::string whole = served.group().device(0);
   const std::string broken = served.group().device(1);
@@ -176,7 +176,7 @@ TEST_CASE("a damaged copy of the metadata is told until it is repaired [P-STATE-
 }
 
 TEST_CASE(
-    "a group that is renamed is told with its new name, and works when it has its own again "
+    "lvmd reports the new name of a renamed group, and recovers when it is renamed back "
     "[P-STATE-9]",
     "[.][long]") {
   ServedGroup served{"vg_damage", 1, kClass, "lvcreate -q -y -Wn -Zn -an -n stays -l 4 vg_damage"};
@@ -189,10 +189,8 @@ TEST_CASE(
   CHECK(served.client().remove(remove_request("damaged", "stays")).ok());
 }
 
-TEST_CASE(
-    "a group that is made anew under the same name is another one, and the log says so "
-    "[P-STATE-9]",
-    "[.][long]") {
+TEST_CASE("a recreated group needs accept-volume-group, and lvmd logs the replacement [P-STATE-9]",
+          "[.][long]") {
   ServedGroup served{"vg_damage", 1, kClass, "lvcreate -q -y -Wn -Zn -an -n gone -l 4 vg_damage"};
   const std::string here = journal_cursor();
   must(fmt::format("vgremove -q -y vg_damage && vgcreate -q {} -s 1m vg_damage {}",
@@ -208,10 +206,8 @@ TEST_CASE(
   }));
 }
 
-TEST_CASE(
-    "health and metrics tell of a RAID volume that lost a leg, and of one that is not in sync "
-    "[P-HEALTH-9]",
-    "[.][long]") {
+TEST_CASE("health and metrics report degraded and out-of-sync RAID volumes [P-HEALTH-9]",
+          "[.][long]") {
   ServedGroup served{"vg_damage", 2, kClass};
   must(
       "lvcreate -q -y -Wn --type raid1 -m1 --maxrecoveryrate 128k -n twice -l 20 vg_damage && "
@@ -239,9 +235,8 @@ TEST_CASE(
   CHECK(group_metric("degraded_volumes") == 0.0);
 }
 
-TEST_CASE(
-    "a metadata area that is full is told as such, and removal works [P-CREATE-10, P-HEALTH-9]",
-    "[.][long]") {
+TEST_CASE("lvmd reports a full metadata area, and removal still works [P-CREATE-10, P-HEALTH-9]",
+          "[.][long]") {
   ServedGroup served{"vg_damage", 1, kClass, {}, {.metadata = "60k", .alignment = "64k"}};
   Client& client = served.client();
   const auto request = [](int number, std::size_t tag_bytes) {

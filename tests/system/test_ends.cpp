@@ -46,14 +46,14 @@ void end_amid_a_crowd(const std::function<void()>& end) {
 
 }  // namespace
 
-TEST_CASE("nobody is told CANCELLED when the server is killed [P-STOP-4]", "[.][long]") {
+TEST_CASE("no client gets CANCELLED when the server is killed [P-STOP-4]", "[.][long]") {
   end_amid_a_crowd([] { must("kill -KILL " + std::to_string(pid_of("lvmd-server"))); });
 }
 
-TEST_CASE("nobody is told CANCELLED when the supervisor is killed [P-STOP-4]", "[.][long]") {
+TEST_CASE("no client gets CANCELLED when the supervisor is killed [P-STOP-4]", "[.][long]") {
   end_amid_a_crowd([] { must("systemctl kill --kill-who main --signal KILL lvmd.service"); });
 }
 
-TEST_CASE("nobody is told CANCELLED when lvmd is restarted [P-STOP-4, P-STOP-2]", "[.][long]") {
+TEST_CASE("no client gets CANCELLED when lvmd is restarted [P-STOP-4, P-STOP-2]", "[.][long]") {
   end_amid_a_crowd([] { must("systemctl restart lvmd.service"); });
 }

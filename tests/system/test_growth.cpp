@@ -139,7 +139,7 @@ TEST_CASE(
   CHECK(stage.client().grow_file_system(growth_of(other)).response.bytes_after() == kNew);
 }
 
-TEST_CASE("a growth that hangs delays only its volume, and goes on [P-MOUNT-14, P-MOUNT-16]",
+TEST_CASE("a hanging expansion delays only its volume, and continues [P-MOUNT-14, P-MOUNT-16]",
           "[.][long]") {
   MountStage stage;
   const std::string stuck = stage.volume();

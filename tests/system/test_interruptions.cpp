@@ -192,19 +192,18 @@ void kill_in_every_change(const Step& step) {
 }  // namespace
 
 TEST_CASE(
-    "a process killed in the middle of a change loses nothing and leaves nothing [P-INTENT-1, "
-    "E-CRASH-1]",
+    "lvmd recovers when a process is killed in the middle of a change [P-INTENT-1, E-CRASH-1]",
     "[system]") {
   kill_in_every_change(GENERATE(from_range(std::begin(kMiddleSteps), std::end(kMiddleSteps))));
 }
 
-TEST_CASE("a process killed at any other step of a change, too [P-INTENT-1, E-CRASH-1]",
+TEST_CASE("lvmd recovers from a kill at the other steps of a change [P-INTENT-1, E-CRASH-1]",
           "[.][long]") {
   kill_in_every_change(GENERATE(from_range(std::begin(kOtherSteps), std::end(kOtherSteps))));
 }
 
 TEST_CASE(
-    "a new volume that can't be made whole is hidden until it is removed [P-INTENT-2, P-INTENT-3]",
+    "a new volume that cannot be wiped is hidden until it is removed [P-INTENT-2, P-INTENT-3]",
     "[.][long]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
@@ -246,7 +245,7 @@ TEST_CASE(
   CHECK(listed(scratch.client, "thick", name).name() == name);
 }
 
-TEST_CASE("a record that nobody can read hides its volume, and deleting it shows it [P-INTENT-2]",
+TEST_CASE("a corrupt intent record hides its volume until the record is deleted [P-INTENT-2]",
           "[.][long]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
@@ -263,7 +262,7 @@ TEST_CASE("a record that nobody can read hides its volume, and deleting it shows
   CHECK(listed(client, "thick", name).name() == name);
 }
 
-TEST_CASE("records of a newer lvmd are acted upon by nobody, and the log says so [P-INTENT-2]",
+TEST_CASE("lvmd logs intent records of a newer version and does not act on them [P-INTENT-2]",
           "[.][long]") {
   const bool later_format = GENERATE(true, false);
   CAPTURE(later_format);

@@ -246,8 +246,7 @@ TEST_CASE("volumes without some of their disks read the same as in LVM's report"
   static_cast<void>(check_readers_agree(group.name(), group.access()));
 }
 
-TEST_CASE("a disk that was away while the group changed is out of step, not the state",
-          "[.][long]") {
+TEST_CASE("the reader ignores outdated metadata on one PV", "[.][long]") {
   const LoopGroup group{"vgd_step", 2};
   compare_after(
       group, {"lvcreate -q -y -Wn -Zn -an -n lin -l 4 VG",
@@ -261,7 +260,7 @@ TEST_CASE("a disk that was away while the group changed is out of step, not the 
   compare_after(group, {"vgchange -q --metadatacopies 1 VG"});
 }
 
-TEST_CASE("a text that wraps around in its area is whole", "[.][long]") {
+TEST_CASE("the reader handles metadata that wraps around its area", "[.][long]") {
   const LoopGroup group{"vgd_wrap", 1};
   const auto is_wrapped = [&group] {
     const auto scan = metadata::scan_devices(group.access().devices);

@@ -33,8 +33,7 @@ TEST_CASE("a mount outlives lvmd [P-MOUNT-1]", "[system]") {
   CHECK(mounted(again, request_for(name)).target() == mount.target());
 }
 
-TEST_CASE("a mounter killed at any step loses nothing, the same call goes on [P-MOUNT-12]",
-          "[.][long]") {
+TEST_CASE("a retry succeeds after the mounter is killed at any step [P-MOUNT-12]", "[.][long]") {
   const std::string step = GENERATE("mounter.begun", "mounter.blank", "mounter.made",
                                     "mounter.folder", "mounter.mounted", "mounter.gone");
   CAPTURE(step);
@@ -63,7 +62,7 @@ TEST_CASE("a mounter killed at any step loses nothing, the same call goes on [P-
   CHECK(fs::exists(at(name)) != unmounting);
 }
 
-TEST_CASE("a mounter is where PID 1 is, with what mounting needs and no more [P-MOUNT-1]",
+TEST_CASE("a mounter runs in the host's mount namespace with minimal capabilities [P-MOUNT-1]",
           "[system]") {
   MountStage stage;
   const std::string name = stage.volume();
@@ -91,7 +90,7 @@ TEST_CASE("a mounter is where PID 1 is, with what mounting needs and no more [P-
   CHECK((worker & ((1ULL << 18U) | (1ULL << 19U))) == 0);
 }
 
-TEST_CASE("mounters wait for the next jobs, which need no new ones", "[.][long]") {
+TEST_CASE("a new job uses an idle mounter process", "[.][long]") {
   MountStage stage;
   const std::string name = stage.volume();
   const std::string other = stage.volume();
@@ -133,7 +132,7 @@ TEST_CASE("mounters wait for the next jobs, which need no new ones", "[.][long]"
   must("systemctl start lvmd.service");
 }
 
-TEST_CASE("a mount that hangs holds up no other, and not lvmd's end [P-MOUNT-14]", "[.][long]") {
+TEST_CASE("a hanging mount delays neither other mounts nor shutdown [P-MOUNT-14]", "[.][long]") {
   MountStage stage;
   const std::string stuck = stage.volume();
   const std::string other = stage.volume();

@@ -63,7 +63,7 @@ TEST_CASE(
   CHECK(output_of("cat " + mount.target() + "/file") == "kept");
 }
 
-TEST_CASE("what is not provably blank is not formatted [P-MOUNT-4, P-MOUNT-7]", "[system]") {
+TEST_CASE("Mount formats only a blank volume [P-MOUNT-4, P-MOUNT-7]", "[system]") {
   MountStage stage;
   const std::string name = stage.volume();
   must("mkswap -q " + device_of(name));
@@ -122,7 +122,7 @@ TEST_CASE("a snapshot of a mounted xfs is mounted beside it, read-only when it i
   must("touch " + writable.target() + "/x");
 }
 
-TEST_CASE("what is mounted read-only is not written to [P-MOUNT-6]", "[.][long]") {
+TEST_CASE("a read-only mount does not write to the volume [P-MOUNT-6]", "[.][long]") {
   const std::string type = GENERATE("ext4", "btrfs");
   CAPTURE(type);
   MountStage stage;
@@ -164,7 +164,7 @@ TEST_CASE("a target is not reached through symbolic links [P-MOUNT-2]", "[system
   must("rm -r '" + at("a") + "'");
 }
 
-TEST_CASE("what is in a target is not covered by a mount [P-MOUNT-15]", "[system]") {
+TEST_CASE("Mount refuses a target directory that is not empty [P-MOUNT-15]", "[system]") {
   MountStage stage;
   const std::string name = stage.volume();
   const std::string directory = at("not-empty");
@@ -207,7 +207,7 @@ TEST_CASE("what is in a target is not covered by a mount [P-MOUNT-15]", "[system
   REQUIRE(stage.client().unmount(unmount_of(directory)).ok());
 }
 
-TEST_CASE("another mount at a target stays, and so does another kind [P-MOUNT-8]", "[system]") {
+TEST_CASE("Mount refuses a target that has a different mount [P-MOUNT-8]", "[system]") {
   MountStage stage;
   const std::string first = stage.volume();
   const std::string second = stage.volume();
@@ -229,8 +229,8 @@ TEST_CASE("another mount at a target stays, and so does another kind [P-MOUNT-8]
 }
 
 TEST_CASE(
-    "a busy mount stays and names who uses it; a mounted volume can't be removed [P-MOUNT-11, "
-    "P-MOUNT-13]",
+    "unmounting a busy mount fails and names the process; a mounted volume can't be removed "
+    "[P-MOUNT-11, P-MOUNT-13]",
     "[.][long]") {
   MountStage stage;
   const std::string name = stage.volume();
@@ -254,8 +254,7 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "a bind mount shows the same files, and goes with the volume's others [P-MOUNT-9, "
-    "P-MOUNT-10]",
+    "a bind mount shows the same files, and is unmounted with its volume [P-MOUNT-9, P-MOUNT-10]",
     "[system]") {
   MountStage stage;
   const std::string name = stage.volume();

@@ -193,7 +193,7 @@ TEST_CASE("a pool whose metadata can't be written needs a check [P-POOL-1, P-POO
   stage.check_usable();
 }
 
-TEST_CASE("a pool whose transaction id is not that of LVM's metadata is left alone [P-POOL-1]",
+TEST_CASE("a pool with a transaction id mismatch is unavailable until repaired [P-POOL-1]",
           "[.][long]") {
   PoolStage stage;
   const std::string before = output_of("dmsetup status vg_pools-pool-tpool | cut -d' ' -f4");
@@ -208,7 +208,7 @@ TEST_CASE("a pool whose transaction id is not that of LVM's metadata is left alo
   stage.check_usable();
 }
 
-TEST_CASE("a pool without data space promises nothing, and its volumes can be removed [P-POOL-2]",
+TEST_CASE("a full pool reports no free space, and its volumes can be removed [P-POOL-2]",
           "[.][long]") {
   PoolStage stage;
   // Zeros are blocks, too.
@@ -233,8 +233,7 @@ TEST_CASE("a pool without data space promises nothing, and its volumes can be re
   stage.check_usable();
 }
 
-TEST_CASE("health tells of a pool that dmeventd does not watch, until it does [P-HEALTH-9]",
-          "[.][long]") {
+TEST_CASE("health reports a pool until dmeventd monitors it [P-HEALTH-9]", "[.][long]") {
   PoolStage stage;
   const std::string words = "dmeventd does not monitor thin pool vg_pools/pool";
   const std::string unwatched = R"(lvmd_volume_group_unmonitored_pools{volume_group="vg_pools"})";

@@ -54,7 +54,7 @@ TEST_CASE("a reload is applied without ending streams or processes [P-RELOAD-1]"
   CHECK(output_of("systemctl show -P ActiveState lvmd.service") == "active");
 }
 
-TEST_CASE("a wrong file is refused with its findings, and nothing changes [P-RELOAD-1]",
+TEST_CASE("a reload rejects an invalid file, lists the errors and changes nothing [P-RELOAD-1]",
           "[system]") {
   Scratch scratch;
   const std::int64_t before = free_bytes(scratch.client, "thick");
@@ -78,7 +78,7 @@ TEST_CASE("a wrong file is refused with its findings, and nothing changes [P-REL
       [] { return output_of("systemctl show -P StatusText lvmd.service") == "serving"; }));
 }
 
-TEST_CASE("a group comes and goes by reload, with its worker [P-RELOAD-3]", "[.][long]") {
+TEST_CASE("a reload adds and removes a group and its worker [P-RELOAD-3]", "[.][long]") {
   Scratch scratch;
   must("vgcreate -q vg_late /dev/disk/by-id/virtio-data2");
   {
@@ -147,7 +147,7 @@ TEST_CASE("metrics are served on a loopback port and at a Unix socket [P-METRIC-
   must("cp /run/before-metrics.yaml /etc/topolvm/lvmd.yaml && systemctl restart lvmd.service");
 }
 
-TEST_CASE("thin usage is told when data is written, and nothing is told without [P-WATCH-20]",
+TEST_CASE("Watch reports thin pool usage after a write, then stays idle [P-WATCH-20]",
           "[.][long]") {
   Scratch scratch;
   const std::string name = scratch.name("thin");

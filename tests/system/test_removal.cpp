@@ -61,8 +61,7 @@ Answer<proto::Empty> removed_while(const std::string& failpoint, const std::stri
 
 }  // namespace
 
-TEST_CASE("the external origin of a thin volume stays, and so does the thin volume [P-REMOVE-4]",
-          "[system]") {
+TEST_CASE("RemoveLV refuses the external origin of a thin volume [P-REMOVE-4]", "[system]") {
   Scratch scratch;
   const std::string origin = scratch.name("thick");
   const ByHand by_hand{{"hand_clone"}};
@@ -79,8 +78,7 @@ TEST_CASE("the external origin of a thin volume stays, and so does the thin volu
   CHECK(scratch.client.remove(remove_request("thick", origin)).ok());
 }
 
-TEST_CASE("the origin of a thick snapshot stays, and so does the snapshot [P-REMOVE-4]",
-          "[.][long]") {
+TEST_CASE("RemoveLV refuses the origin of a thick snapshot [P-REMOVE-4]", "[.][long]") {
   Scratch scratch;
   const std::string origin = scratch.name("thick");
   const ByHand by_hand{{"hand_cow"}};
@@ -95,7 +93,7 @@ TEST_CASE("the origin of a thick snapshot stays, and so does the snapshot [P-REM
   CHECK(scratch.client.remove(remove_request("thick", origin)).ok());
 }
 
-TEST_CASE("LVM refuses what came to depend on the volume after lvmd looked [P-REMOVE-21]",
+TEST_CASE("removal fails if the volume gains a dependent after lvmd's check [P-REMOVE-21]",
           "[system]") {
   Scratch scratch;
   const std::string origin = scratch.name("thick");
@@ -109,7 +107,7 @@ TEST_CASE("LVM refuses what came to depend on the volume after lvmd looked [P-RE
   CHECK(exists("hand_late"));
 }
 
-TEST_CASE("what goes beside the volume is told and logged, not passed over [P-REMOVE-21]",
+TEST_CASE("RemoveLV reports and logs other volumes that disappear with it [P-REMOVE-21]",
           "[.][long]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
@@ -129,7 +127,7 @@ TEST_CASE("what goes beside the volume is told and logged, not passed over [P-RE
   CHECK(scratch.client.remove(remove_request("thick", name)).code == Code::kNotFound);
 }
 
-TEST_CASE("what another program removes while lvmd waits for LVM's lock is no loss [P-REMOVE-21]",
+TEST_CASE("RemoveLV ignores volumes that others remove while it waits for LVM's lock [P-REMOVE-21]",
           "[.][long]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
@@ -149,7 +147,7 @@ TEST_CASE("what another program removes while lvmd waits for LVM's lock is no lo
   CHECK_FALSE(exists("hand_other"));
 }
 
-TEST_CASE("a cached volume goes with its cache, and nothing else does [P-REMOVE-21]", "[.][long]") {
+TEST_CASE("RemoveLV removes only a cached volume and its cache [P-REMOVE-21]", "[.][long]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
   const std::string thin = scratch.name("thin");
@@ -167,7 +165,7 @@ TEST_CASE("a cached volume goes with its cache, and nothing else does [P-REMOVE-
   CHECK(exists("pool"));
 }
 
-TEST_CASE("a volume that is being moved stays, and so does the move [P-REMOVE-21]", "[.][long]") {
+TEST_CASE("RemoveLV refuses a volume during pvmove [P-REMOVE-21]", "[.][long]") {
   Scratch scratch;
   const std::string throttle = "/sys/module/dm_mirror/parameters/raid1_resync_throttle";
   must("modprobe dm-mirror && echo 1 > " + throttle);

@@ -56,7 +56,7 @@ TEST_CASE("volumes are activated once after a boot, and later left as they are [
   must("lvchange -q -ay vg_thick/" + name);
 }
 
-TEST_CASE("what an administrator changed is told, and what hangs is resumed [P-REPAIR-1]",
+TEST_CASE("at startup lvmd logs manual changes and resumes suspended volumes [P-REPAIR-1]",
           "[.][long]") {
   Scratch scratch;
   const std::string suspended = scratch.name("thick");
@@ -91,8 +91,7 @@ TEST_CASE("what an administrator changed is told, and what hangs is resumed [P-R
   CHECK(output_of("blockdev --getsz " + device) == "8192");
 }
 
-TEST_CASE("a group is there before its volumes are activated, and serves meanwhile [P-REPAIR-1]",
-          "[.][long]") {
+TEST_CASE("a group serves calls while lvmd activates its volumes [P-REPAIR-1]", "[.][long]") {
   constexpr int kVolumes = 40;
   Scratch scratch;
   must(

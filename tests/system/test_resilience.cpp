@@ -116,7 +116,7 @@ TEST_CASE("a restart refuses no connection [P-SOCK-7]", "[system]") {
   CHECK(answers > 0);
 }
 
-TEST_CASE("systemd starts a unit while changes follow one another", "[.][long]") {
+TEST_CASE("continuous volume changes do not keep systemd from starting a unit", "[.][long]") {
   // Hosts have logind. systemd reports each new device to it, which is more work for systemd.
   must("systemctl unmask --quiet systemd-logind.service && systemctl start systemd-logind.service");
   Scratch scratch;
@@ -142,7 +142,7 @@ TEST_CASE("systemd starts a unit while changes follow one another", "[.][long]")
 }
 
 // A worker that does not know which events udev has handled can wait in vain, for 15 s at most.
-TEST_CASE("a worker without work loses no message of kernel and udev", "[.][long]") {
+TEST_CASE("an idle worker drops no kernel or udev events", "[.][long]") {
   // Other cases stop udevd.
   must("systemctl restart lvmd.service");
   Scratch scratch;
@@ -159,7 +159,7 @@ TEST_CASE("a worker without work loses no message of kernel and udev", "[.][long
   CHECK(lost.find_first_not_of("0\n") == std::string::npos);
 }
 
-TEST_CASE("a group that appears later heals its class and its health [P-STATE-3]", "[system]") {
+TEST_CASE("a class becomes available and healthy when its group appears [P-STATE-3]", "[system]") {
   Scratch scratch;
   REQUIRE(eventually([&] { return scratch.client.free_bytes("thick").ok(); }));
   const auto before = scratch.client.free_bytes("absent");
@@ -196,7 +196,7 @@ TEST_CASE("lvmd does not write LVM's hints while another command has them locked
   must("systemctl stop hints.service");
 }
 
-TEST_CASE("a group appears although udevd loses the write that makes it [P-STATE-3]", "[.][long]") {
+TEST_CASE("lvmd detects a new group even if udevd misses the write [P-STATE-3]", "[.][long]") {
   Scratch scratch;
   const std::string disk = "/dev/disk/by-id/virtio-data2";
   const auto free_bytes = [&] { return scratch.client.free_bytes("absent"); };

@@ -87,8 +87,7 @@ bool makes_snapshot(const Source& source, const std::string& snapshot) {
 
 }  // namespace
 
-TEST_CASE("the source of an interrupted snapshot is resumed, open and not lvmd's [P-INTENT-4]",
-          "[system]") {
+TEST_CASE("recovery resumes an open, unmanaged snapshot source [P-INTENT-4]", "[system]") {
   Scratch scratch;
   const Source source{"hand_source"};
   const std::string snapshot = scratch.name("thin");
@@ -101,9 +100,8 @@ TEST_CASE("the source of an interrupted snapshot is resumed, open and not lvmd's
   CHECK(makes_snapshot(source, snapshot));
 }
 
-TEST_CASE(
-    "its pool is resumed before it, and a table that nobody committed is dropped [P-INTENT-4]",
-    "[.][long]") {
+TEST_CASE("recovery resumes the pool and the source, and clears the inactive table [P-INTENT-4]",
+          "[.][long]") {
   Scratch scratch;
   const Source source{"hand_source2"};
   const std::string snapshot = scratch.name("thin");
@@ -123,7 +121,7 @@ TEST_CASE(
   CHECK(makes_snapshot(source, snapshot));
 }
 
-TEST_CASE("what another program's LVM command suspended is left to it [P-INTENT-4]", "[.][long]") {
+TEST_CASE("recovery resumes no device while LVM's lock is held [P-INTENT-4]", "[.][long]") {
   Scratch scratch;
   const Source source{"hand_source3"};
   const std::string snapshot = scratch.name("thin");
@@ -138,7 +136,7 @@ TEST_CASE("what another program's LVM command suspended is left to it [P-INTENT-
   CHECK(makes_snapshot(source, snapshot));
 }
 
-TEST_CASE("what no interrupted change names stays suspended [P-INTENT-4]", "[.][long]") {
+TEST_CASE("lvmd does not resume an unrelated volume [P-INTENT-4]", "[.][long]") {
   const Source source{"hand_source4"};
   must("dmsetup suspend " + source.device());
   must("systemctl restart lvmd.service");

@@ -89,7 +89,7 @@ TEST_CASE("the usage of a mount is what df shows; an unmounted volume has a size
   CHECK(usage_of(stage.client(), name).target().empty());
 }
 
-TEST_CASE("the usage is of the given mount, otherwise of the first one [P-MOUNT-18]", "[.][long]") {
+TEST_CASE("GetUsage uses the given mount, or else the first one [P-MOUNT-18]", "[.][long]") {
   MountStage stage;
   const std::string name = stage.volume();
   const auto mount = mounted(stage.client(), request_for(name, "ext4"));
@@ -152,7 +152,7 @@ TEST_CASE("errors of the file system that the kernel has recorded are returned [
   }
 }
 
-TEST_CASE("a usage that hangs delays only calls for its volume [P-MOUNT-14, P-MOUNT-18]",
+TEST_CASE("a hanging GetUsage delays only calls for its volume [P-MOUNT-14, P-MOUNT-18]",
           "[.][long]") {
   MountStage stage;
   const std::string stuck = stage.volume();

@@ -24,7 +24,7 @@ TEST_CASE("a new volume shows nothing of what its extents held [P-CREATE-7]", "[
   CHECK(shell("blkid -p /dev/vg_thick/" + second).exit_code == 2);
 }
 
-TEST_CASE("nobody claims what a new volume's extents held before [P-CREATE-9]", "[.][long]") {
+TEST_CASE("udev ignores old signatures in a new volume [P-CREATE-9]", "[.][long]") {
   // For these udev's rules let a device be claimed: as part of an array (a superblock of
   // format 1.2, of which libblkid looks at magic, version and place), and as a physical volume.
   const auto [type, write] = GENERATE(table<std::string, std::string>({
@@ -75,7 +75,7 @@ TEST_CASE("nobody claims what a new volume's extents held before [P-CREATE-9]", 
   CHECK(eventually([&] { return output_of("udevadm info " + node).contains("ID_FS_TYPE=ext4"); }));
 }
 
-TEST_CASE("a mounted volume stays, and the answer names its mount point [P-REMOVE-3, P-REMOVE-20]",
+TEST_CASE("RemoveLV refuses a mounted volume and names its mount point [P-REMOVE-3, P-REMOVE-20]",
           "[system]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
@@ -91,8 +91,7 @@ TEST_CASE("a mounted volume stays, and the answer names its mount point [P-REMOV
 }
 
 TEST_CASE(
-    "a volume whose device node is mounted stays, although it is not open [P-REMOVE-3, "
-    "P-REMOVE-20]",
+    "RemoveLV refuses a volume whose device node is mounted but not open [P-REMOVE-3, P-REMOVE-20]",
     "[system]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
@@ -123,7 +122,7 @@ TEST_CASE("a read-only snapshot is read-only in LVM and in the kernel [P-SNAP-9]
   CHECK(output_of("blockdev --getro /dev/vg_thick/" + snap) == "1");
 }
 
-TEST_CASE("the private tags say what was asked for [P-TAG-1, P-TAG-2]", "[system]") {
+TEST_CASE("lvmd's private tags record the request [P-TAG-1, P-TAG-2]", "[system]") {
   Scratch scratch;
   const std::string name = scratch.name("thick");
   auto request = create_request("thick", name, 8 * kMiB);
@@ -141,8 +140,7 @@ TEST_CASE("dmeventd watches the pool that a thin volume is made in", "[system]")
   CHECK(output_of("lvs --noheadings -o seg_monitor vg_thick/pool | tr -d ' '") == "monitored");
 }
 
-TEST_CASE("a held lock is waited for, then its holder is named [P-RUN-2, P-RUN-5, P-CODE-7]",
-          "[.][long]") {
+TEST_CASE("a lock timeout names the holder of the lock [P-RUN-2, P-RUN-5, P-CODE-7]", "[.][long]") {
   Scratch scratch;
   // flock(1) holds LVM's lock of the group for 8 s, longer than lvmd waits.
   must("(flock -x 9; sleep 8) 9>/run/lock/lvm/V_vg_thick >/dev/null 2>&1 & sleep 0.5");

@@ -52,7 +52,7 @@ TEST_CASE("every key of csi is accepted [P-CFG-61, P-CFG-62, P-CFG-63, P-CFG-64]
         "/srv/kubelet/plugins_registry/lvmd-topolvm.cybozu.com-reg.sock");
 }
 
-TEST_CASE("the names of driver and node are names of Kubernetes' objects [P-CFG-61, P-CFG-62]",
+TEST_CASE("driver and node names must be valid Kubernetes object names [P-CFG-61, P-CFG-62]",
           "[config]") {
   const std::string key = GENERATE(as<std::string>{}, "driver-name", "node-name");
   const std::string name = GENERATE(as<std::string>{}, "''", "Node", "a/b", "..", ".a", "a.", "-a",

@@ -5,7 +5,7 @@
 using namespace lvmd::config;
 using Words = std::vector<std::string>;
 
-TEST_CASE("JSON is YAML", "[config]") {
+TEST_CASE("the YAML parser accepts JSON", "[config]") {
   CHECK(class_of(R"({"device-classes": [{"name": "ssd", "volume-group": "vg", "spare-gb": 1}]})")
             .spare == lvmd::model::Bytes{1'073'741'824});
 }

@@ -124,8 +124,7 @@ TEST_CASE("the health of a volume lists all problems [P-CSI-27, P-CSI-28]", "[cs
         "out_of_data_space");
 }
 
-TEST_CASE("a volume with another leg is usable while a physical volume is missing [P-CSI-28]",
-          "[csi]") {
+TEST_CASE("a redundant volume with a missing PV is DEGRADED [P-CSI-28]", "[csi]") {
   Sample sample;
   sample.volume.partial = true;
   sample.volume.redundancy = model::Redundancy::kDegraded;

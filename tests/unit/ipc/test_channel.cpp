@@ -80,7 +80,7 @@ TEST_CASE("descriptors arrive with their frame", "[channel]") {
   CHECK(byte == 'x');
 }
 
-TEST_CASE("the end between two frames is normal, the end within a frame is an error", "[channel]") {
+TEST_CASE("EOF between frames is normal, EOF within a frame is an error", "[channel]") {
   auto [a, b] = lvmd::ipc::make_pair().value();
   SECTION("between") {
     a = Channel{};

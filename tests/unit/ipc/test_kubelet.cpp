@@ -5,7 +5,7 @@ using namespace lvmd;
 using filesystem::KubeletTarget;
 using filesystem::TargetKind;
 
-TEST_CASE("a target of kubelet is the same after its conversion [P-CSI-30]", "[ipc]") {
+TEST_CASE("a kubelet target is the same after its conversion [P-CSI-30]", "[ipc]") {
   const std::string hash(64, 'a');
   for (const KubeletTarget& target :
        {KubeletTarget{.kind = TargetKind::kStaging, .volume = hash},
@@ -20,7 +20,7 @@ TEST_CASE("a target of kubelet is the same after its conversion [P-CSI-30]", "[i
   CHECK(root.driver == "topolvm.io");
 }
 
-TEST_CASE("a target of kubelet with a wrong part or kind is refused [P-CSI-30]", "[ipc]") {
+TEST_CASE("a kubelet target with a wrong part or kind is refused [P-CSI-30]", "[ipc]") {
   auto message =
       ipc::to_proto(KubeletTarget{.kind = TargetKind::kPodMount, .volume = "pv-1", .pod = "a-1"});
   REQUIRE(ipc::from_proto(message));

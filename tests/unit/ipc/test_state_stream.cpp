@@ -77,8 +77,7 @@ TEST_CASE("after the first group, a frame contains only the volumes that differ"
   CHECK(stream.sent_volumes() == 1);
 }
 
-TEST_CASE("an unavailable group between two states changes nothing in the difference",
-          "[channel]") {
+TEST_CASE("delta encoding continues after a group was unavailable", "[channel]") {
   Stream stream;
   const model::VgState gone{
       .name = "vg0", .observed_at = {2}, .group = lvmd::fail(Code::kUnavailable, "exported")};
@@ -100,7 +99,7 @@ TEST_CASE("any sequence of groups arrives as it was sent", "[channel]") {
   }
 }
 
-TEST_CASE("a change that does not follow from the last group is refused", "[channel]") {
+TEST_CASE("the reader rejects a delta that does not match the last state", "[channel]") {
   StateWriter writer;
   static_cast<void>(writer.write(state_of({volume("a"), volume("b")})));
   internal::VgState change = writer.write(state_of({volume("b")}, 2));

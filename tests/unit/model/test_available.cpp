@@ -38,7 +38,7 @@ Layout with_stripes(std::uint32_t stripes) {
 
 }  // namespace
 
-TEST_CASE("the certain size holds for each choice of PVs for the stripes [P-AVAIL-2]", "[model]") {
+TEST_CASE("the guaranteed size fits any choice of PVs for stripes [P-AVAIL-2]", "[model]") {
   const auto [free, stripes, extents] =
       GENERATE(table<std::vector<std::uint64_t>, std::uint32_t, std::uint64_t>({
           {{}, 0, 0},
@@ -70,7 +70,8 @@ TEST_CASE("PVs that are missing or not allocatable do not count [P-AVAIL-3]", "[
   CHECK(guaranteed_size(group, with_stripes(2)) == Bytes{0});
 }
 
-TEST_CASE("a thick class offers the certain size less spare, at least 0 [P-AVAIL-1]", "[model]") {
+TEST_CASE("a thick class offers the guaranteed size minus spare, at least 0 [P-AVAIL-1]",
+          "[model]") {
   const VolumeGroup group = group_with_free({10, 6});
   CHECK(available(group, {.spare = {0}}) == Bytes{16 * kExtentBytes});
   CHECK(available(group, {.spare = {3 * kExtentBytes}}) == Bytes{13 * kExtentBytes});
@@ -208,7 +209,7 @@ TEST_CASE("a pool at or above a high-water mark provisions nothing more [P-THIN-
              Catch::Contains("has a metadata usage of"));
 }
 
-TEST_CASE("growth in several areas is limited by what all PVs can give", "[model]") {
+TEST_CASE("max_possible_size depends on the layout and all PVs' free space", "[model]") {
   const VolumeGroup group = group_with_free({10, 6, 4});
   CHECK(max_possible_size(group, {}) == Bytes{20 * kExtentBytes});
   CHECK(max_possible_size(group, {.stripes = 2}) == Bytes{20 * kExtentBytes});

@@ -42,12 +42,12 @@ bool is_of_file_system(const std::string& option, std::string_view fs_type) {
 
 }  // namespace
 
-TEST_CASE("no options are valid options of a CSI volume", "[model]") {
+TEST_CASE("an empty list of CSI mount options is valid", "[model]") {
   for (const char* const fs_type : {"ext4", "xfs", "btrfs", ""})
     CHECK(parse_csi_options({}, fs_type) == CsiOptions{});
 }
 
-TEST_CASE("options of CSI volumes are of a place or of the file system", "[model]") {
+TEST_CASE("CSI mount options split into per-mount and file system options", "[model]") {
   CHECK(parse_csi_options(Flags{"noatime", "data=journal", "nosuid", "commit=30", "lazytime"},
                           "ext4") ==
         CsiOptions{.per_mount = {"noatime", "nosuid"},
@@ -134,7 +134,7 @@ TEST_CASE("an option with a wrong value is refused with the values [P-CSI-44]", 
     CHECK(why_flag_is_refused({option}, fs_type) == fmt::format("\"{}\" must be {}", option, form));
 }
 
-TEST_CASE("no volume may stop the node by a panic [P-CSI-44]", "[model]") {
+TEST_CASE("mount options that can cause a kernel panic are refused [P-CSI-44]", "[model]") {
   for (const char* const fs_type : {"ext4", "btrfs", ""})
     for (const char* const option : {"errors=panic", "fatal_errors=panic"})
       CHECK(why_flag_is_refused({option}, fs_type).contains("would stop the whole node"));

@@ -60,7 +60,7 @@ void check_target_refused(const std::string& path, const KubeletRoot& root = kKu
 
 }  // namespace
 
-TEST_CASE("the four forms of kubelet's targets are parsed and formed again", "[model]") {
+TEST_CASE("the four kinds of kubelet target paths are parsed and formatted", "[model]") {
   CHECK(is_parsed(staging(kHash), {TargetKind::kStaging, kHash, ""}));
   CHECK(is_parsed(block_staging("pvc-1"), {TargetKind::kBlockStaging, "pvc-1", ""}));
   CHECK(is_parsed(pod_device("pvc-1", kPodUid), {TargetKind::kPodDevice, "pvc-1", kPodUid}));
@@ -70,7 +70,7 @@ TEST_CASE("the four forms of kubelet's targets are parsed and formed again", "[m
                     {"uid", "volumes", "kubernetes.io~csi", "pvc-1", "mount"}});
 }
 
-TEST_CASE("a refused target of kubelet names the field, the path and the forms", "[model]") {
+TEST_CASE("a refused kubelet target names the field, the path and the forms", "[model]") {
   const auto refused = parse_target("/srv/data");
   REQUIRE_FALSE(refused);
   CHECK(
@@ -102,8 +102,7 @@ TEST_CASE("a staging target has 64 lower-case hexadecimal digits and our driver'
   check_target_refused(kCsi + "pv/pvc-1/globalmount");
 }
 
-TEST_CASE("a target of kubelet that is a part of a form, or goes on behind it, is refused",
-          "[model]") {
+TEST_CASE("a kubelet target path with missing or extra components is refused", "[model]") {
   for (const char* const rest :
        {"staging", "staging/", "staging/pvc-1/", "staging/pvc-1/sub", "publish", "publish/pvc-1",
         "publish/pvc-1/", "publish/pvc-1/uid/", "publish/pvc-1/uid/sub", "pvc-1", "pvc-1/dev/uid",
@@ -120,7 +119,7 @@ TEST_CASE("a target of kubelet that is a part of a form, or goes on behind it, i
   check_target_refused(kPods + kPodUid);
 }
 
-TEST_CASE("a target of kubelet is below the root, as text", "[model]") {
+TEST_CASE("a kubelet target path must begin with the literal root directory", "[model]") {
   const std::string below = "/plugins/kubernetes.io/csi/volumeDevices/staging/pvc-1";
   CHECK(parse_target("/var/lib/kubelet" + below));
   for (const char* const other :
@@ -133,7 +132,7 @@ TEST_CASE("a target of kubelet is below the root, as text", "[model]") {
     check_target_refused(path);
 }
 
-TEST_CASE("a target of kubelet never leads elsewhere", "[model]") {
+TEST_CASE("a kubelet target path allows no traversal or special characters", "[model]") {
   for (const char* const trap : {"..", ".", "", "...", "a..b", ".a", "a.", "..%2f", "a b", "a\nb",
                                  "a\\b", "a~b", "*", "\xc3\xa4"}) {
     check_target_refused(block_staging(trap));
@@ -170,7 +169,7 @@ TEST_CASE("names of volumes and pods have the limits of Kubernetes", "[model]") 
     check_target_refused(pod_device("pvc-1", pod));
 }
 
-TEST_CASE("a target of kubelet has at most 4,000 bytes", "[model]") {
+TEST_CASE("a kubelet target has at most 4,000 bytes", "[model]") {
   const auto longer = parse_target(kDevices + "staging/" + std::string(4000, 'x'));
   REQUIRE_FALSE(longer);
   CHECK(longer.error().code == Code::kInvalidArgument);
@@ -178,7 +177,7 @@ TEST_CASE("a target of kubelet has at most 4,000 bytes", "[model]") {
   CHECK(longer.error().message == "target_path has 4065 bytes, at most 4000 are allowed");
 }
 
-TEST_CASE("below a root that is not a plain path there is no target of kubelet", "[model]") {
+TEST_CASE("no kubelet target is valid if the root is not a plain path", "[model]") {
   const std::string below = "/plugins/kubernetes.io/csi/volumeDevices/staging/pvc-1";
   for (const char* const root :
        {"", "/", "//", ".", "..", "kubelet", "/var/lib/kubelet/", "/var//lib", "/var/../lib"}) {
@@ -194,7 +193,7 @@ TEST_CASE("below a root that is not a plain path there is no target of kubelet",
     check_target_refused(staging(kHash, driver), {.path = "/var/lib/kubelet", .driver = driver});
 }
 
-TEST_CASE("the parts of a target of kubelet are checked alone, too", "[model]") {
+TEST_CASE("check_kubelet_target validates kind, volume and pod", "[model]") {
   CHECK(check_kubelet_target({TargetKind::kStaging, kHash, ""}));
   CHECK(check_kubelet_target({TargetKind::kBlockStaging, "pvc-1", ""}));
   CHECK(check_kubelet_target({TargetKind::kPodMount, "pvc-1", kPodUid}));
@@ -222,7 +221,7 @@ TEST_CASE("the parts of a target of kubelet are checked alone, too", "[model]") 
   CHECK(refused.error().message.find(part + " \"") == 0);
 }
 
-TEST_CASE("the driver makes the targets of pods, kubelet those of staging", "[model]") {
+TEST_CASE("the driver creates publish targets, kubelet creates staging targets", "[model]") {
   CHECK(is_created_by_driver(TargetKind::kPodMount));
   CHECK(is_created_by_driver(TargetKind::kPodDevice));
   CHECK_FALSE(is_created_by_driver(TargetKind::kStaging));
@@ -247,7 +246,7 @@ TEST_CASE("kubelet's own mount of a device is found by its path, but is no targe
   CHECK_FALSE(published_device(path, {.path = "/", .driver = "topolvm.io"}));
 }
 
-TEST_CASE("a path that could be kubelet's own mount or a target is the target", "[model]") {
+TEST_CASE("an ambiguous kubelet path is parsed as a target", "[model]") {
   const std::string path = bound_device("publish", kPodUid);
   CHECK(is_parsed(path, {TargetKind::kPodDevice, "dev", kPodUid}));
   CHECK_FALSE(published_device(path, kKubelet));

@@ -25,7 +25,7 @@ TEST_CASE("a name that does not consist of group and volume is rejected", "[mode
   CHECK_FALSE(parse_dm_device_name(name));
 }
 
-TEST_CASE("the name of a mapping is never that of a volume [P-CRYPT-2]", "[model]") {
+TEST_CASE("dm-crypt mapping names never collide with volume names [P-CRYPT-2]", "[model]") {
   const std::string name = mapping_name("vg-a", "pvc-1");
   CHECK(parse_mapping_name(name).value() == VolumeName{"vg-a", "pvc-1"});
   CHECK_FALSE(parse_dm_device_name(name));
@@ -33,7 +33,7 @@ TEST_CASE("the name of a mapping is never that of a volume [P-CRYPT-2]", "[model
   CHECK_FALSE(parse_mapping_name(dm_device_name("vg", "lv-lvmdcrypt")));
 }
 
-TEST_CASE("a LUKS device of the host can be a PV, but a mapping cannot [P-CRYPT-2]", "[model]") {
+TEST_CASE("a host's LUKS device can be a PV, but lvmd's mapping cannot [P-CRYPT-2]", "[model]") {
   CHECK(is_lv_or_mapping("LVM-id", dm_device_name("vg", "lv")));
   CHECK(is_lv_or_mapping("CRYPT-LUKS2-id", mapping_name("vg", "lv")));
   CHECK_FALSE(is_lv_or_mapping("CRYPT-LUKS2-id", "luks-disk"));

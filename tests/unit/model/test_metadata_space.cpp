@@ -16,7 +16,7 @@ VolumeGroup group_with_space(std::uint64_t longest, std::uint64_t free) {
 
 }  // namespace
 
-TEST_CASE("a text that does not fit is rejected with both numbers [P-CREATE-10]", "[model]") {
+TEST_CASE("the error for metadata that does not fit has both sizes [P-CREATE-10]", "[model]") {
   const VolumeGroup group = group_with_space(30'000, 500);
   CHECK(check_metadata_space(group, {500}));
   const auto refused = check_metadata_space(group, {501});

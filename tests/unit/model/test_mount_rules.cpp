@@ -35,7 +35,7 @@ TEST_CASE("a target outside the roots or not plain is rejected by name [P-MOUNT-
   CHECK(refused.error().message.find("target \"" + target + "\"") == 0);
 }
 
-TEST_CASE("a target has at most 4,000 bytes and no zero in it [P-MOUNT-2]", "[model]") {
+TEST_CASE("a target has at most 4,000 bytes and no NUL character [P-MOUNT-2]", "[model]") {
   const auto longer = check_mount_target("target", "/srv/" + std::string(3996, 'x'), kRoots);
   REQUIRE_FALSE(longer);
   CHECK(longer.error().message == "target has 4001 bytes, at most 4000 are allowed");

@@ -64,7 +64,7 @@ TEST_CASE("a private tag has lvmd's prefix", "[model]") {
   CHECK_FALSE(is_private_tag(""));
 }
 
-TEST_CASE("the marks of a restore are distinct and can be read [P-TAG-7]", "[model]") {
+TEST_CASE("restore tags are distinct and can be parsed [P-TAG-7]", "[model]") {
   CHECK(restore_begun_tag("a-1") == "lvmd.v1:restore=a-1");
   CHECK(restore_completed_tag("a-1") == "lvmd.v1:restored=a-1");
   const Tags begun{"restore=x", "lvmd.v1:size=1", "lvmd.v1:restore=a"};
@@ -79,7 +79,7 @@ TEST_CASE("the marks of a restore are distinct and can be read [P-TAG-7]", "[mod
   CHECK(check_mutable_tag(restore_completed_tag(std::string(64, 'a') + "._-9")));
 }
 
-TEST_CASE("marks do not belong to the creation of a volume [P-TAG-6, P-IDEM-3]", "[model]") {
+TEST_CASE("mutable tags are not part of the creation record [P-TAG-6, P-IDEM-3]", "[model]") {
   Tags tags = to_tags({.device_class = "ssd", .size = {4096}});
   const auto before = creation_of(tags);
   tags.push_back(restore_begun_tag("a"));

@@ -11,7 +11,7 @@ TEST_CASE("the first restart comes almost at once [P-RUN-6]", "[supervisor]") {
   CHECK(young.next(0ms) == 100ms);
 }
 
-TEST_CASE("the delay of children that end soon grows up to a limit", "[supervisor]") {
+TEST_CASE("the restart delay grows up to a limit while a child keeps exiting", "[supervisor]") {
   RestartDelay delay;
   auto before = delay.next(1ms);
   for (int i = 0; i < 20; ++i) {

@@ -46,7 +46,7 @@ TEST_CASE("each flag has its default [C-CLI-1..5, C-CLI-8]", "[csi][app]") {
   CHECK(parsed.options->kube_ca_file == "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt");
 }
 
-TEST_CASE("the flags for deleted nodes [C-CLI-13, C-CLI-14]", "[csi][app]") {
+TEST_CASE("the deleted-node flags are parsed [C-CLI-13, C-CLI-14]", "[csi][app]") {
   const CleanupOptions defaults = parse_flags({kServer}).options.value().cleanup;
   CHECK(defaults.grace_period == std::chrono::hours{1});
   CHECK_FALSE(defaults.deletes_claims);

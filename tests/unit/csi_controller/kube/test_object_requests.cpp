@@ -66,7 +66,7 @@ TEST_CASE("the response to a removal tells whether the object is gone [C-KUBE-1]
   CHECK_FALSE(parse_removal(Group::kTopolvm, "no JSON"));
 }
 
-TEST_CASE("only one kind of conflict means that the object exists [C-KUBE-1]", "[csi][kube]") {
+TEST_CASE("only one kind of HTTP conflict means that the object exists [C-KUBE-1]", "[csi][kube]") {
   CHECK(is_already_exists(R"({"kind": "Status", "reason": "AlreadyExists"})"));
   CHECK_FALSE(is_already_exists(R"({"kind": "Status", "reason": "Conflict"})"));
   CHECK_FALSE(is_already_exists("no JSON"));

@@ -36,8 +36,7 @@ TEST_CASE("the controller accepts the mount options that the nodes permit [C-CLI
   CHECK(check_capability(capability, {.extra_mount_options = {"journal_path"}}));
 }
 
-TEST_CASE("the access modes of one node are supported, all others are not [C-CAP-1]",
-          "[csi][controller]") {
+TEST_CASE("only single-node access modes are supported [C-CAP-1]", "[csi][controller]") {
   for (const auto mode : {Mode::SINGLE_NODE_WRITER, Mode::SINGLE_NODE_READER_ONLY,
                           Mode::SINGLE_NODE_SINGLE_WRITER, Mode::SINGLE_NODE_MULTI_WRITER})
     CHECK(refusal(check_capability(mount_capability("", mode))).empty());

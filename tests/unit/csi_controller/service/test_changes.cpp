@@ -52,7 +52,7 @@ TEST_CASE("an object is found by its handle, also if the watch is behind [C-OBJ-
   CHECK(code_of(find_volume(store, "uid-of-pvc-1")) == "NOT_FOUND");
 }
 
-TEST_CASE("a handle that nothing has is NOT_FOUND only if the API server says so [C-OBJ-3]",
+TEST_CASE("an unknown handle is NOT_FOUND only if the API server confirms it [C-OBJ-3]",
           "[csi][controller]") {
   FakeObjects store;
   CHECK(code_of(find_object(store, "other", "volume_id")) == "NOT_FOUND");
@@ -62,7 +62,7 @@ TEST_CASE("a handle that nothing has is NOT_FOUND only if the API server says so
   CHECK(code_of(find_object(store, "", "volume_id")) == "INVALID_ARGUMENT");
 }
 
-TEST_CASE("no status takes a handle from the object with that UID [C-OBJ-3]", "[csi][controller]") {
+TEST_CASE("a forged status cannot take another object's handle [C-OBJ-3]", "[csi][controller]") {
   FakeObjects store;
   store.watch_is_late = GENERATE(false, true);
   store.add(sample_volume());
@@ -91,7 +91,7 @@ TEST_CASE("an object that was created again keeps its handle [C-OBJ-3]", "[csi][
   CHECK(code_of(find_volume(store, "older")) == "UNAVAILABLE");
 }
 
-TEST_CASE("a volume is not a snapshot, nor the other way round [C-OBJ-6]", "[csi][controller]") {
+TEST_CASE("a lookup does not confuse volume and snapshot handles [C-OBJ-6]", "[csi][controller]") {
   FakeObjects store;
   store.add(sample_volume());
   store.add(sample_snapshot());
@@ -121,7 +121,7 @@ TEST_CASE("a volume that is large enough stays as it is [C-GROW-1]", "[csi][cont
   CHECK(store.requests.empty());
 }
 
-TEST_CASE("a concurrent change of the object does not fail the growth [C-GROW-2]",
+TEST_CASE("a concurrent change of the object does not fail the expansion [C-GROW-2]",
           "[csi][controller]") {
   FakeObjects store;
   store.add(sample_volume());
@@ -132,7 +132,7 @@ TEST_CASE("a concurrent change of the object does not fail the growth [C-GROW-2]
   CHECK(store.requests == Requests{"set_size pvc-1", "read pvc-1", "set_size pvc-1"});
 }
 
-TEST_CASE("growth without space is an error, and a repeated call tries again [C-GROW-3]",
+TEST_CASE("expansion without space is an error, and a repeated call tries again [C-GROW-3]",
           "[csi][controller]") {
   FakeObjects store;
   store.add(sample_volume());
@@ -159,7 +159,7 @@ TEST_CASE("growth without space is an error, and a repeated call tries again [C-
         "DEADLINE_EXCEEDED");
 }
 
-TEST_CASE("the same failure counts again once the first one is cleared [C-WAIT-4]",
+TEST_CASE("expansion reports a failure that recurs after it was cleared [C-WAIT-4]",
           "[csi][controller]") {
   const auto refuse = [](LogicalVolume& object) {
     object.status.code = static_cast<std::uint32_t>(Code::kResourceExhausted);

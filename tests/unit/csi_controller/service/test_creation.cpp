@@ -47,7 +47,7 @@ TEST_CASE("a volume is created with one request, and waited for by the watch [C-
   CHECK(store.requests == Requests{"create pvc-1"});
 }
 
-TEST_CASE("a repeated request takes the object that exists [C-CREATE-1]", "[csi][controller]") {
+TEST_CASE("a repeated request reuses the existing object [C-CREATE-1]", "[csi][controller]") {
   FakeObjects store;
   REQUIRE(create_volume(store, request_for(), long_limit()));
   store.requests.clear();
@@ -63,7 +63,7 @@ TEST_CASE("a repeated request takes the object that exists [C-CREATE-1]", "[csi]
   CHECK(code_of(create_volume(store, second, long_limit())) == "ALREADY_EXISTS");
 }
 
-TEST_CASE("the space of an existing volume is not missing for its own request [C-CREATE-2]",
+TEST_CASE("a retry for an existing volume succeeds on a full node [C-CREATE-2]",
           "[csi][controller]") {
   FakeObjects store;
   store.watch_is_late = true;
@@ -84,7 +84,8 @@ TEST_CASE("an object that the node refuses is removed again [C-CREATE-3]", "[csi
   CHECK(store.requests == Requests{"create pvc-1", "remove pvc-1"});
 }
 
-TEST_CASE("a volume that appears at the last moment is kept [C-CREATE-3]", "[csi][controller]") {
+TEST_CASE("a failed object is kept if the node succeeds before its deletion [C-CREATE-3]",
+          "[csi][controller]") {
   FakeObjects store;
   // The node tries again and succeeds before the object is removed.
   store.failures.insert({"remove", make_error(Code::kAborted, "it has changed")});
@@ -106,7 +107,7 @@ TEST_CASE("a volume that appears at the last moment is kept [C-CREATE-3]", "[csi
   CHECK(store.find("pvc-1"));
 }
 
-TEST_CASE("what an earlier call left behind is replaced [C-CREATE-4]", "[csi][controller]") {
+TEST_CASE("CreateVolume replaces a stale object [C-CREATE-4]", "[csi][controller]") {
   FakeObjects store;
   LogicalVolume left = sample_volume("pvc-1");
   left.status = {};
@@ -146,7 +147,8 @@ TEST_CASE("what an earlier call left behind is replaced [C-CREATE-4]", "[csi][co
   CHECK(store.find("pvc-1")->spec.node_name == "n1");
 }
 
-TEST_CASE("a volume on a node that is not permitted stays [C-SAME-1]", "[csi][controller]") {
+TEST_CASE("an existing volume outside the requested topology is ALREADY_EXISTS [C-SAME-1]",
+          "[csi][controller]") {
   FakeObjects store;
   store.add(sample_volume("pvc-1"));
   VolumeRequest request = request_for();
@@ -170,7 +172,7 @@ TEST_CASE("a new volume above the limit is removed again [C-SIZE-4]", "[csi][con
   CHECK(code_of(create_volume(store, request, long_limit())) == "OK");
 }
 
-TEST_CASE("only a claim without a selected node moves on from a full node [C-PLACE-1]",
+TEST_CASE("only a claim without a selected node falls back to another node [C-PLACE-1]",
           "[csi][controller]") {
   FakeObjects store;
   store.set_nodes({{.name = "n1", .capacities = {{"00default", 0}}},
@@ -241,7 +243,7 @@ TEST_CASE("a snapshot is created on the node of its volume, once [C-SNAP-1]", "[
   CHECK(code_of(create_snapshot(store, request, long_limit())) == "ALREADY_EXISTS");
 }
 
-TEST_CASE("only the object's UID becomes a handle [C-CREATE-5]", "[csi][controller]") {
+TEST_CASE("creation fails if volumeID is not the UID [C-CREATE-5]", "[csi][controller]") {
   FakeObjects store;
   store.reconciler = [](LogicalVolume& object) {
     object.status.volume_id = "uid-of-victim";
@@ -256,7 +258,7 @@ TEST_CASE("only the object's UID becomes a handle [C-CREATE-5]", "[csi][controll
         Requests{"create pvc-1", "create snapshot-1", "read pvc-1", "read snapshot-1"});
 }
 
-TEST_CASE("no status moves the clone of a volume to another node [C-PLACE-4]",
+TEST_CASE("a forged backup status cannot move a clone to another node [C-PLACE-4]",
           "[csi][controller]") {
   VolumeRequest request = request_for("clone");
   request.source = sample_volume();

@@ -108,7 +108,7 @@ TEST_CASE(
   CHECK(desired_snapshot(request).annotations.at("lvmd.io/snapshot-mode") == "online");
 }
 
-TEST_CASE("a request for an existing object is the same if nothing differs [C-SAME-1]",
+TEST_CASE("a request that matches the existing object is accepted [C-SAME-1]",
           "[csi][controller]") {
   VolumeRequest request = sample_request();
   request.range = {.required = kGi, .limit = kGi};

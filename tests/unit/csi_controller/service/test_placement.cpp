@@ -95,7 +95,8 @@ TEST_CASE("the free capacity is that of a class, on one node or on all [C-CAPA-1
   CHECK(free_capacity(std::nullopt, nodes, "ssd").largest == 20);
 }
 
-TEST_CASE("no node hides the capacity of the others [C-CAPA-1]", "[csi][controller]") {
+TEST_CASE("an extreme capacity of one node does not reduce the total [C-CAPA-1]",
+          "[csi][controller]") {
   for (const std::int64_t reported : {INT64_MIN, INT64_MAX}) {
     NodeCache both;
     both.put("n1", {.name = "n1", .capacities = {{"ssd", reported}}});

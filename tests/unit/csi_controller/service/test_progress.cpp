@@ -60,7 +60,7 @@ TEST_CASE("a creation has failed once the status has a code [C-WAIT-3]", "[csi][
   CHECK(creation(object) == "INTERNAL");
 }
 
-TEST_CASE("a class that the node does not have is no space there [C-WAIT-3]", "[csi][controller]") {
+TEST_CASE("a class that the node lacks is RESOURCE_EXHAUSTED [C-WAIT-3]", "[csi][controller]") {
   LogicalVolume object = failed(requested(), Code::kNotFound, "UnknownDeviceClass");
   CHECK(creation(object) == "RESOURCE_EXHAUSTED");
   object.spec.source = "snapshot-1";
@@ -68,8 +68,7 @@ TEST_CASE("a class that the node does not have is no space there [C-WAIT-3]", "[
   CHECK(creation(failed(object, Code::kNotFound, "NoSourceObject")) == "NOT_FOUND");
 }
 
-TEST_CASE("a status of an earlier generation is no failure of this request [C-WAIT-4]",
-          "[csi][controller]") {
+TEST_CASE("a request ignores a failure of an earlier generation [C-WAIT-4]", "[csi][controller]") {
   LogicalVolume object = failed(requested(), Code::kInternal, "LvmFailed");
   object.generation = 2;
   CHECK(creation(object) == "pending");
@@ -85,7 +84,7 @@ TEST_CASE("a volume has grown once currentSize reaches the request [C-WAIT-1]",
   CHECK(text_of(expansion_outcome(unknown, Quantity{kGi}, before)) == "pending");
 }
 
-TEST_CASE("the failure of an earlier growth or removal does not count [C-WAIT-4]",
+TEST_CASE("the failure of an earlier expansion or removal does not count [C-WAIT-4]",
           "[csi][controller]") {
   const LogicalVolume before = failed(sample_volume(), Code::kResourceExhausted, "NotEnoughSpace");
   const Quantity size{2 * kGi};

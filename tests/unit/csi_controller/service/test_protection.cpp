@@ -50,7 +50,7 @@ TEST_CASE("an object records the PersistentVolume that has a claim [C-KEEP-1, C-
   CHECK(annotated_claim(*store.find("pvc-1")) == "shop/second");
 }
 
-TEST_CASE("only a snapshot that has a content becomes protected [C-KEEP-1]", "[controller]") {
+TEST_CASE("only a snapshot with a VolumeSnapshotContent is protected [C-KEEP-1]", "[controller]") {
   FakeObjects store;
   store.add(sample_snapshot());
   store.add(sample_snapshot("by-hand"));

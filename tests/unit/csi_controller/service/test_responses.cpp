@@ -84,7 +84,7 @@ TEST_CASE("an online snapshot is ready once it is stored [C-SNAP-3]", "[csi][con
   CHECK_FALSE(summarize(snapshot).snapshot->is_ready);
 }
 
-TEST_CASE("a backup that failed for good is an error, with the remedy [C-SNAP-4]",
+TEST_CASE("a permanently failed backup is an error that names the remedy [C-SNAP-4]",
           "[csi][controller]") {
   LogicalVolume snapshot = stored_snapshot();
   CHECK(check_backup(snapshot));

@@ -39,12 +39,12 @@ TEST_CASE("objects are created once, read and listed [C-KUBE-1]", "[csi][control
   check_creation(world.store);
 }
 
-TEST_CASE("only the object that was read gets another size [C-KUBE-1]", "[csi][controller]") {
+TEST_CASE("a resize applies only to the version read [C-KUBE-1]", "[csi][controller]") {
   World world;
   check_growth(world.store, world.others);
 }
 
-TEST_CASE("only the object that is meant is removed [C-KUBE-1]", "[csi][controller]") {
+TEST_CASE("the store enforces deletion preconditions [C-KUBE-1]", "[csi][controller]") {
   World world;
   check_removal(world.store, world.others);
 }

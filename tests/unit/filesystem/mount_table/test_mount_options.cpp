@@ -63,7 +63,7 @@ TEST_CASE("a mount without forced restrictions has those of its options", "[moun
         MountArguments{0, "errors=remount-ro"});
 }
 
-TEST_CASE("options of the file system are flags or data, which a read-only mount does not get",
+TEST_CASE("file system options become flags or data, and a read-only mount drops the data",
           "[mount]") {
   const std::vector<std::string> options{"lazytime", "data=journal", "errors=continue", "discard"};
   MountSpec spec{.fs_type = "ext4", .file_system_options = options, .context = "u:r:t:s0:c1,c2"};

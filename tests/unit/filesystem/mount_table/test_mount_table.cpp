@@ -64,7 +64,7 @@ TEST_CASE("a mount has each option once, and the read-only flag", "[mount]") {
   CHECK(mounted_at(mounts, "/srv")->options == std::vector<std::string>{"rw", "size=1024k"});
 }
 
-TEST_CASE("a file system with its own number has the device of its source", "[mount]") {
+TEST_CASE("a mount with an anonymous device number has its source's device", "[mount]") {
   const auto mounts = table();
   CHECK(mounted_at(mounts, "/srv/c")->device == DeviceNumber{253, 12});
   CHECK(mounted_at(mounts, "/srv/c")->file_system == DeviceNumber{0, 45});
@@ -91,7 +91,7 @@ TEST_CASE("only a source below /dev is accessed [P-CSI-43]", "[mount]") {
   CHECK(accessed == std::vector<std::string>{"/dev/mapper/vg-c"});
 }
 
-TEST_CASE("a bind mount has the part of the file system that it shows", "[mount]") {
+TEST_CASE("a bind mount has its root within the file system", "[mount]") {
   const ScratchTree directory;
   const auto mounts = read_mount_table(
       directory.write("mountinfo",
@@ -106,7 +106,7 @@ TEST_CASE("a bind mount has the part of the file system that it shows", "[mount]
   CHECK(mounted_at(*mounts, "/run/old")->root == "/dm-8//deleted");
 }
 
-TEST_CASE("an unreadable mount table is named, and the real one is parsed", "[mount]") {
+TEST_CASE("the real mount table is parsed, and a read error names the path", "[mount]") {
   const auto missing = read_mount_table("/nonexistent/mountinfo");
   REQUIRE_FALSE(missing);
   CHECK(missing.error() == Error{Code::kInternal, "cannot read /nonexistent/mountinfo"});
@@ -116,7 +116,7 @@ TEST_CASE("an unreadable mount table is named, and the real one is parsed", "[mo
 }
 
 // The system tests of mounts fail if it does not notice a change.
-TEST_CASE("a known mount table is read, and named if that fails", "[mount]") {
+TEST_CASE("CachedMountTable reads the table, and its error names the path", "[mount]") {
   CachedMountTable missing{"/nonexistent/mountinfo"};
   const auto unread = missing.read();
   REQUIRE_FALSE(unread);

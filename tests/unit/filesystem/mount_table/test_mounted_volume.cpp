@@ -28,14 +28,14 @@ const model::VolumeName kData{.volume_group = "vg-a", .volume = "data"};
 
 }  // namespace
 
-TEST_CASE("a mounted file system is of the volume with its device number", "[mount]") {
+TEST_CASE("a mount maps to a volume by its device number", "[mount]") {
   const Sysfs sysfs;
   CHECK(sysfs.volume({.file_system = {253, 3}, .fs_type = "ext4"}) == kData);
   CHECK_FALSE(sysfs.volume({.file_system = {253, 4}, .fs_type = "ext4"}));
   CHECK_FALSE(sysfs.volume({.file_system = {253, 9}, .fs_type = "ext4"}));
 }
 
-TEST_CASE("a file system with its own number is of the volume that its source names", "[mount]") {
+TEST_CASE("a mount with an anonymous device number maps to a volume by its source", "[mount]") {
   const Sysfs sysfs;
   const auto with_source = [&](const char* source) {
     return sysfs.volume({.file_system = {0, 45}, .fs_type = "btrfs", .source = source});
@@ -53,7 +53,7 @@ TEST_CASE("a file system with its own number is of the volume that its source na
   CHECK_FALSE(with_source(""));
 }
 
-TEST_CASE("a device node that is mounted on a file is of the volume with this node", "[mount]") {
+TEST_CASE("a bind-mounted device node maps to its volume", "[mount]") {
   const Sysfs sysfs;
   const auto with_root = [&](const char* root) {
     return sysfs.volume(

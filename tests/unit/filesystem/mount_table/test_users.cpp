@@ -45,7 +45,7 @@ constexpr const char* kNamespaceMountinfo =
 
 }  // namespace
 
-TEST_CASE("who_uses names each mount point of a device once", "[mount]") {
+TEST_CASE("describe_device_uses names each mount point once", "[mount]") {
   const FakeSources fake;
   std::ofstream{fake.sources.mountinfo} << kNamespaceMountinfo << kNamespaceMountinfo;
   CHECK(describe_device_uses(253, 3, fake.sources) ==
@@ -54,7 +54,7 @@ TEST_CASE("who_uses names each mount point of a device once", "[mount]") {
   CHECK(describe_device_uses(253, 30, fake.sources)->empty());
 }
 
-TEST_CASE("who_uses reports swap on a device", "[mount]") {
+TEST_CASE("describe_device_uses reports swap on a device", "[mount]") {
   const FakeSources fake;
   // Every machine has only the memory devices. Swap is found by device number, not by type.
   std::ofstream{fake.sources.swaps} << "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n"
@@ -66,7 +66,7 @@ TEST_CASE("who_uses reports swap on a device", "[mount]") {
   CHECK(describe_device_uses(1, 5, fake.sources)->empty());
 }
 
-TEST_CASE("who_uses names the devices stacked on a device", "[mount]") {
+TEST_CASE("describe_device_uses names stacked devices", "[mount]") {
   const FakeSources fake;
   std::filesystem::create_directories(fake.sources.block_devices + "/253:3/holders/dm-9");
   std::filesystem::create_directories(fake.sources.block_devices + "/253:3/holders/md0");
@@ -106,7 +106,7 @@ TEST_CASE("the mounts of a device's node are found by the names of the node [P-R
   CHECK(describe_device_node_mounts(253, 70, fake.sources)->empty());
 }
 
-TEST_CASE("who_uses finds nothing without sources", "[mount]") {
+TEST_CASE("a device has no users if the system tables list none", "[mount]") {
   const FakeSources fake;
   CHECK(describe_device_uses(253, 3, fake.sources)->empty());
   CHECK(describe_device_node_mounts(253, 3, fake.sources)->empty());

@@ -79,7 +79,7 @@ State state_of(const Facts& facts) { return derive(facts).state; }
 
 }  // namespace
 
-TEST_CASE("all facts lead to one of the nine states", "[csi][lifecycle]") {
+TEST_CASE("derive returns one of the nine states for every input", "[csi][lifecycle]") {
   std::size_t decided = 0;
   CHECK(exceptions([&](const Facts&, const DerivedState& derived) {
           ++decided;
@@ -94,7 +94,7 @@ TEST_CASE("Removed means that the volume is gone", "[csi][lifecycle]") {
         }) == kNoExceptions);
 }
 
-TEST_CASE("Failed has the failure that it is about, and no other state has one",
+TEST_CASE("only the state Failed carries a failure, which is one of the input",
           "[csi][lifecycle]") {
   CHECK(exceptions([](const Facts& facts, const DerivedState& derived) {
           if (derived.state != State::kFailed) return !derived.failure;
@@ -102,7 +102,7 @@ TEST_CASE("Failed has the failure that it is about, and no other state has one",
         }) == kNoExceptions);
 }
 
-TEST_CASE("a volume in use hides no failure", "[csi][lifecycle]") {
+TEST_CASE("a volume with a failure never gets an in-use state", "[csi][lifecycle]") {
   CHECK(exceptions([](const Facts& facts, const DerivedState& derived) {
           return facts.failures.empty() || !is_in_use_state(derived.state);
         }) == kNoExceptions);
@@ -117,7 +117,7 @@ TEST_CASE("a volume that does not exist yet is Creating until its creation fails
         }) == kNoExceptions);
 }
 
-TEST_CASE("a removal is Removing until a call fails that it waits for", "[csi][lifecycle]") {
+TEST_CASE("a volume stays Removing unless remove, unstage or unpublish fails", "[csi][lifecycle]") {
   CHECK(exceptions([](const Facts& facts, const DerivedState& derived) {
           if (facts.removed || !facts.removing) return true;
           const auto call = facts.failures.empty() ? std::nullopt : facts.failures[0].call;
@@ -127,7 +127,7 @@ TEST_CASE("a removal is Removing until a call fails that it waits for", "[csi][l
         }) == kNoExceptions);
 }
 
-TEST_CASE("every state says what is true", "[csi][lifecycle]") {
+TEST_CASE("every derived state is consistent with its input", "[csi][lifecycle]") {
   CHECK(exceptions([](const Facts& facts, const DerivedState& derived) {
           switch (derived.state) {
             case State::kCreating:
@@ -153,7 +153,7 @@ TEST_CASE("every state says what is true", "[csi][lifecycle]") {
         }) == kNoExceptions);
 }
 
-TEST_CASE("a published volume is Published or Resized, without failure, growth or removal",
+TEST_CASE("a published volume is Published or Resized, without failure, expansion or removal",
           "[csi][lifecycle]") {
   CHECK(exceptions([](const Facts& facts, const DerivedState& derived) {
           if (facts.publications == 0 || !facts.failures.empty() || facts.expanding ||
@@ -163,7 +163,7 @@ TEST_CASE("a published volume is Published or Resized, without failure, growth o
         }) == kNoExceptions);
 }
 
-TEST_CASE("only a resize is remembered: no other state before matters", "[csi][lifecycle]") {
+TEST_CASE("the previous state matters only after a resize", "[csi][lifecycle]") {
   CHECK(exceptions([](Facts facts, const DerivedState& derived) {
           if (was_resized(facts)) return true;
           facts.before = std::nullopt;
@@ -172,7 +172,7 @@ TEST_CASE("only a resize is remembered: no other state before matters", "[csi][l
         }) == kNoExceptions);
 }
 
-TEST_CASE("writing the state does not change it", "[csi][lifecycle]") {
+TEST_CASE("deriving the state again gives the same result", "[csi][lifecycle]") {
   CHECK(exceptions([](Facts facts, const DerivedState& derived) {
           facts.before = derived.state;
           facts.publications_before = facts.publications;
@@ -180,7 +180,7 @@ TEST_CASE("writing the state does not change it", "[csi][lifecycle]") {
         }) == kNoExceptions);
 }
 
-TEST_CASE("Resized ends with another pod or without any", "[csi][lifecycle]") {
+TEST_CASE("Resized ends when a pod is added or the last pod is gone", "[csi][lifecycle]") {
   Facts facts{.before = State::kResized, .created = true, .staged = true};
   const auto after = [&](std::uint32_t before, std::uint32_t now) {
     facts.publications_before = before;
@@ -198,7 +198,7 @@ TEST_CASE("Resized ends with another pod or without any", "[csi][lifecycle]") {
   CHECK(after(0, 0) == State::kResized);
 }
 
-TEST_CASE("of two failures the first one that counts is shown", "[csi][lifecycle]") {
+TEST_CASE("the state carries the first relevant failure", "[csi][lifecycle]") {
   const VolumeFailure publish{.call = Call::kPublish, .reason = "A", .message = "first"};
   const VolumeFailure remove{.call = Call::kRemove, .reason = "B", .message = "second"};
   Facts facts{.created = true, .failures = {publish, remove}};
@@ -209,7 +209,7 @@ TEST_CASE("of two failures the first one that counts is shown", "[csi][lifecycle
   CHECK(derive(facts) == DerivedState{.state = State::kRemoved});
 }
 
-TEST_CASE("no order of two failures hides one that counts", "[csi][lifecycle]") {
+TEST_CASE("Failed does not depend on the order of failures", "[csi][lifecycle]") {
   for (const Call first : kCalls)
     for (const Call second : kCalls)
       for (unsigned bits = 0; bits < 4; ++bits) {

@@ -43,7 +43,7 @@ std::optional<Event> event_to_failed(std::optional<State> from, std::optional<Ca
 
 }  // namespace
 
-TEST_CASE("the life of a volume takes the edges of the diagram", "[csi][lifecycle]") {
+TEST_CASE("a volume's lifecycle follows the transitions of the state diagram", "[csi][lifecycle]") {
   Life life;
   CHECK(life.settle() == 1);
   life.facts.created = true;
@@ -85,7 +85,7 @@ TEST_CASE("a volume grows while it is created, staged or published", "[csi][life
   }
 }
 
-TEST_CASE("a failed call takes its edge, and a retry that succeeds is observed",
+TEST_CASE("a failed call has a transition to Failed, and a successful retry leaves Failed",
           "[csi][lifecycle]") {
   struct Case {
     int row;
@@ -115,7 +115,7 @@ TEST_CASE("a failed call takes its edge, and a retry that succeeds is observed",
   }
 }
 
-TEST_CASE("changes without an edge are observed", "[csi][lifecycle]") {
+TEST_CASE("the state also follows changes that are not in the state diagram", "[csi][lifecycle]") {
   SECTION("a reboot: nothing is mounted any more") {
     Life life = life_in({.created = true, .staged = true, .publications = 2});
     life.facts.staged = false;
@@ -165,7 +165,7 @@ TEST_CASE("changes without an edge are observed", "[csi][lifecycle]") {
   }
 }
 
-TEST_CASE("a failure takes an edge only if its own call has one", "[csi][lifecycle]") {
+TEST_CASE("the transition to Failed depends on the call that failed", "[csi][lifecycle]") {
   // The failed call decides, not the two states alone.
   CHECK(event_to_failed(State::kPublished, Call::kUnpublish) == Event::kUnpublishFailed);
   CHECK(event_to_failed(State::kPublished, Call::kPublish) == std::nullopt);
@@ -179,7 +179,7 @@ TEST_CASE("a failure takes an edge only if its own call has one", "[csi][lifecyc
   CHECK(event_to_failed(State::kResized, std::nullopt) == Event::kFailedAfterExpansion);
 }
 
-TEST_CASE("a state that stays is no passage", "[csi][lifecycle]") {
+TEST_CASE("state_change returns nothing for an unchanged state", "[csi][lifecycle]") {
   for (const State state : kStates) {
     DerivedState derived{.state = state};
     if (state == State::kFailed) derived.failure = VolumeFailure{.call = Call::kStage};
@@ -187,7 +187,7 @@ TEST_CASE("a state that stays is no passage", "[csi][lifecycle]") {
   }
 }
 
-TEST_CASE("the event of a passage leads to its state", "[csi][lifecycle]") {
+TEST_CASE("the event of a state change leads to the new state", "[csi][lifecycle]") {
   int edges = 0;
   for (const auto from : begin_and_states())
     for (const State to : kStates) {

@@ -20,7 +20,7 @@ TEST_CASE("a state is read back from its name", "[csi][lifecycle]") {
   for (const State state : kStates) CHECK(parse_state(name_of(state)) == state);
 }
 
-TEST_CASE("another text is no state", "[csi][lifecycle]") {
+TEST_CASE("an unknown state name is rejected", "[csi][lifecycle]") {
   for (const std::string text : {"", " ", "created", "CREATED", " Created", "Created ", "Create",
                                  "Volume Ready", "Unknown", "Published,Created"})
     CHECK_FALSE(parse_state(text));

@@ -73,7 +73,7 @@ std::string_view expected(std::string_view from, int number) {
 
 }  // namespace
 
-TEST_CASE("every state and event have the edge of the diagram, or none", "[csi][lifecycle]") {
+TEST_CASE("transition matches the state diagram for every state and event", "[csi][lifecycle]") {
   std::size_t pairs = 0;
   std::size_t found = 0;
   for (const std::optional<State> from : begin_and_states())
@@ -110,7 +110,7 @@ TEST_CASE("two states have one edge at most", "[csi][lifecycle]") {
   }
 }
 
-TEST_CASE("every state is reached, and is left for another one or the end, but Failed",
+TEST_CASE("every state has an incoming transition, and all but Failed an outgoing one",
           "[csi][lifecycle]") {
   for (const State state : kStates) {
     INFO(name_of(state));

@@ -6,7 +6,7 @@
 
 using lvmd::parse_number;
 
-TEST_CASE("a number is the whole text and fits its type", "[base]") {
+TEST_CASE("parsing a number rejects trailing text and overflow", "[base]") {
   CHECK(parse_number<std::uint32_t>("42") == 42U);
   CHECK(parse_number<std::uint64_t>("ff", 16) == 255U);
   CHECK(parse_number<double>("1.5") == 1.5);

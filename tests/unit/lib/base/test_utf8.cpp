@@ -22,7 +22,7 @@ TEST_CASE("an invalid character of UTF-8 has no size", "[base]") {
   CHECK(character_size(text) == 0);
 }
 
-TEST_CASE("a text is cut between two characters", "[base]") {
+TEST_CASE("truncation does not split a UTF-8 character", "[base]") {
   const std::string text =
       "ab\xe2\x82\xac"
       "c";

@@ -86,7 +86,7 @@ TEST_CASE("silent and slow connections delay no other [R-SERVE-2]", "[http]") {
   CHECK(receive_all(silent.front()).empty());  // the endpoint closes it at its time limit
 }
 
-TEST_CASE("a connection with a head that is too large is closed", "[http]") {
+TEST_CASE("a connection with oversized headers is closed", "[http]") {
   const Site site;
   const UniqueFd large = site.connect();
   send_text(large, std::string(Endpoint::kMaxHeaderBytes, 'x'));

@@ -6,7 +6,7 @@
 using namespace lvmd;
 using namespace lvmd::http;
 
-TEST_CASE("an address that cannot be used for listening is named [R-SERVE-2]", "[http]") {
+TEST_CASE("a listen error names the address [R-SERVE-2]", "[http]") {
   const std::string wrong = GENERATE(as<std::string>{}, "", "8080", "host.example:80", "1.2.3.4:x");
   const auto listener = listen_at(wrong);
   REQUIRE_FALSE(listener.has_value());

@@ -20,7 +20,7 @@ aio_context_t make() {
 
 }  // namespace
 
-TEST_CASE("a command gets the context of the command before it", "[lvm]") {
+TEST_CASE("a command reuses the AIO context of the previous command", "[lvm]") {
   lvmd::lvm::keep_aio_context();
   const aio_context_t first = make();
   CHECK(io_destroy(first) == 0);
@@ -43,7 +43,7 @@ TEST_CASE("a command gets the context of the command before it", "[lvm]") {
   CHECK(io_destroy(first) == 0);
 }
 
-TEST_CASE("the context of a command with an error is really destroyed", "[lvm]") {
+TEST_CASE("the AIO context of a failed command is destroyed", "[lvm]") {
   const bool is_during_command = GENERATE(false, true);
   lvmd::lvm::keep_aio_context();
   const aio_context_t context = make();

@@ -74,8 +74,7 @@ TEST_CASE("a command reads only the given devices, whatever the host's configura
   CHECK(command.line());
 }
 
-TEST_CASE("a command notifies lvmdbusd as the host has it, unless the caller excludes it",
-          "[lvm]") {
+TEST_CASE("a command overrides notify_dbus only on request", "[lvm]") {
   LvmCommand command{"lvremove"};
   const std::string before = command.settings();
   CHECK_THAT(before, !Catch::Contains("notify_dbus"));
@@ -91,7 +90,7 @@ TEST_CASE("with a path that no filter can express, LVM selects the devices", "[l
   CHECK(command.devices().empty());
 }
 
-TEST_CASE("a command has an option if the caller waits for udev in place of LVM", "[lvm]") {
+TEST_CASE("a command gets --noudevsync if the caller waits for udev itself", "[lvm]") {
   LvmCommand command{"lvcreate"};
   CHECK(command.with_udev_option().line().value() == "lvcreate");
   command.without_udev_sync();

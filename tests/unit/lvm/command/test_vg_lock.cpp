@@ -63,8 +63,7 @@ TEST_CASE("lock_holder returns the pid and the command of the process that holds
   CHECK(describe(**holder) == fmt::format("unit-tests (pid {})", getpid()));
 }
 
-TEST_CASE("a lock of another file, and a process that waits for the lock, are not its holder",
-          "[lvm]") {
+TEST_CASE("lock_holder ignores locks of other files and waiting processes", "[lvm]") {
   const LockFiles files;
   const auto locks = files.locks(fmt::format(
       "1: FLOCK  ADVISORY  WRITE 1 00:01:1 0 EOF\n1: -> FLOCK  ADVISORY  WRITE 3 {} 0 EOF\n",

@@ -8,7 +8,7 @@
 using namespace lvmd::devmapper;
 using namespace std::string_literals;
 
-TEST_CASE("an event of a device-mapper device", "[devmapper]") {
+TEST_CASE("a uevent of a device-mapper device is parsed", "[devmapper]") {
   const auto event = parse_uevent(
       "change@/devices/virtual/block/dm-3\0ACTION=change\0DEVPATH=/devices/virtual/block/dm-3\0"
       "SUBSYSTEM=block\0DM_COOKIE=4254\0DM_NAME=vg1-lin\0DM_UUID=LVM-abc\0MAJOR=253\0MINOR=3\0"
@@ -18,7 +18,7 @@ TEST_CASE("an event of a device-mapper device", "[devmapper]") {
   CHECK(event->is_device_mapper());
 }
 
-TEST_CASE("an event of a disk", "[devmapper]") {
+TEST_CASE("a uevent of a disk is parsed", "[devmapper]") {
   const auto event = parse_uevent(
       "add@/devices/pci0/block/vdb\0ACTION=add\0SUBSYSTEM=block\0DEVNAME=vdb\0SEQNUM=7"s);
   REQUIRE(event);
@@ -26,7 +26,7 @@ TEST_CASE("an event of a disk", "[devmapper]") {
   CHECK_FALSE(event->is_device_mapper());
 }
 
-TEST_CASE("an event that udev has handled", "[devmapper]") {
+TEST_CASE("an event that udev has handled is parsed", "[devmapper]") {
   const std::string properties =
       "UDEV_DATABASE_VERSION=1\0ACTION=remove\0SUBSYSTEM=block\0DEVNAME=/dev/dm-3\0MAJOR=253\0"
       "MINOR=3\0SEQNUM=1235\0"s;

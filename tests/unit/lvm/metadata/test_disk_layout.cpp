@@ -68,7 +68,7 @@ TEST_CASE("too few bytes contain no label", "[metadata]") {
   CHECK_FALSE(parse_label(std::string_view{head}.substr(0, size)));
 }
 
-TEST_CASE("a header has the place of the committed text", "[metadata]") {
+TEST_CASE("a header has the location of the committed metadata", "[metadata]") {
   const auto header = parse_mda_header(mda_header(kArea, kLocation), kArea.offset);
   REQUIRE(header);
   CHECK(*header == MdaHeader{.area_size = kArea.size, .text = kLocation});
@@ -83,7 +83,7 @@ TEST_CASE("an empty area and an ignored area have no text", "[metadata]") {
   CHECK_FALSE(ignored->text);
 }
 
-TEST_CASE("a text can wrap, but must be inside its area", "[metadata]") {
+TEST_CASE("metadata can wrap around, but must be inside its area", "[metadata]") {
   const auto [offset, size, good] = GENERATE(table<std::uint64_t, std::uint64_t, bool>({
       {512, 65536 - 512, true},
       {65535, 65536 - 512, true},

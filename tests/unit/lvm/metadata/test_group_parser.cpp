@@ -58,7 +58,7 @@ TEST_CASE("volumes are sorted by name", "[metadata]") {
                                           "pool_tmeta", "snap", "str", "thin"});
 }
 
-TEST_CASE("a linear volume of two segments", "[metadata]") {
+TEST_CASE("the parser reads a linear volume of two segments", "[metadata]") {
   const auto group = parse(sample_text());
   REQUIRE(group);
   const LvMetadata& lv = find(*group, "lin");
@@ -74,7 +74,7 @@ TEST_CASE("a linear volume of two segments", "[metadata]") {
   CHECK_FALSE((lv.fixed_minor || lv.activation_skip));
 }
 
-TEST_CASE("a striped read-only volume", "[metadata]") {
+TEST_CASE("the parser reads a striped read-only volume", "[metadata]") {
   const auto group = parse(sample_text());
   REQUIRE(group);
   const LvMetadata& lv = find(*group, "str");
@@ -84,7 +84,7 @@ TEST_CASE("a striped read-only volume", "[metadata]") {
   CHECK_FALSE(lv.writable);
 }
 
-TEST_CASE("a thin pool and its parts", "[metadata]") {
+TEST_CASE("the parser reads a thin pool and its sub-LVs", "[metadata]") {
   const auto group = parse(sample_text());
   REQUIRE(group);
   const LvMetadata& pool = find(*group, "pool");
@@ -102,7 +102,7 @@ TEST_CASE("a thin pool and its parts", "[metadata]") {
   CHECK_FALSE(find(*group, "pool_tdata").visible);
 }
 
-TEST_CASE("an unused thin pool without zeroing", "[metadata]") {
+TEST_CASE("the parser reads an unused thin pool without zeroing", "[metadata]") {
   std::string text = sample_with("\t\t\t\tzero_new_blocks = 1\n", "");
   text.replace(text.find("transaction_id = 2"), 18, "transaction_id = 0");
   const auto group = parse(text);
@@ -111,7 +111,7 @@ TEST_CASE("an unused thin pool without zeroing", "[metadata]") {
   CHECK_FALSE(find(*group, "pool").used_pool);
 }
 
-TEST_CASE("a thin volume and its snapshot", "[metadata]") {
+TEST_CASE("the parser reads a thin volume and its snapshot", "[metadata]") {
   const auto group = parse(sample_text());
   REQUIRE(group);
   const LvMetadata& thin = find(*group, "thin");
@@ -278,7 +278,7 @@ TEST_CASE("every truncated text is rejected without a crash", "[metadata]") {
   }
 }
 
-TEST_CASE("a text begins with the name of its group", "[metadata]") {
+TEST_CASE("metadata text begins with the name of its group", "[metadata]") {
   CHECK(is_metadata_of("vg1 {\n", "vg1"));
   CHECK_FALSE(is_metadata_of("vg10 {\n", "vg1"));
   CHECK_FALSE(is_metadata_of("vg1", "vg1"));

@@ -62,7 +62,7 @@ TEST_CASE("an unchanged group is the same object and is not parsed again", "[met
   CHECK(devices.reader.parse_count() == 2);
 }
 
-TEST_CASE("a smaller seqno on all devices is the state, as after vgcfgrestore", "[metadata]") {
+TEST_CASE("the reader accepts a lower seqno on all devices, as after vgcfgrestore", "[metadata]") {
   TwoDevices devices;
   devices.commit_all(sample_of(43));
   REQUIRE(devices.reader.read(devices.paths));
@@ -234,7 +234,7 @@ TEST_CASE("a group with the accepted system id is read", "[metadata]") {
   CHECK_FALSE(devices.reader.read(devices.paths, "elsewhere"));
 }
 
-TEST_CASE("an error is kept as long as no header changes", "[metadata]") {
+TEST_CASE("the reader caches a parse error while the headers are unchanged", "[metadata]") {
   TwoDevices devices;
   devices.commit_all(sample_with("type = \"striped\"", "type = \"vdo\""));
   const auto first = devices.reader.read(devices.paths);
@@ -307,7 +307,7 @@ TEST_CASE("a copy that is older than the others is reported [P-STATE-9]", "[meta
                                     Catch::EndsWith("this copy of the metadata is outdated"));
 }
 
-TEST_CASE("a text that is on no device any more is not used [P-STATE-9]", "[metadata]") {
+TEST_CASE("metadata that is no longer on any device is not used [P-STATE-9]", "[metadata]") {
   TwoDevices devices;
   devices.commit_all(sample_text());
   MetadataReader reader{"vg1", CopyPolicy::kVerifyAll};

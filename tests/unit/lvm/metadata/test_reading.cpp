@@ -36,7 +36,7 @@ struct Script {
 
 }  // namespace
 
-TEST_CASE("an intact reading is accepted at once", "[metadata]") {
+TEST_CASE("a consistent metadata read needs no retry", "[metadata]") {
   Script script{{reading_at(512, true)}};
   CHECK(script.settle_all());
   CHECK(script.used == 1);
@@ -50,7 +50,7 @@ TEST_CASE("a header that changes during the reading is read again", "[metadata]"
   CHECK(script.used == 3);
 }
 
-TEST_CASE("a problem without a change of headers is damage", "[metadata]") {
+TEST_CASE("a read that fails again with unchanged headers reports damage", "[metadata]") {
   Script script{{reading_at(512, false), reading_at(1024, false), reading_at(1024, false)}};
   const auto reading = script.settle_all();
   REQUIRE(reading);
@@ -83,7 +83,7 @@ TEST_CASE("a header that changes between scan and text makes the reading not int
   CHECK(whole.texts.size() == 1);
 }
 
-TEST_CASE("equal texts are read once", "[metadata]") {
+TEST_CASE("identical metadata copies are read once", "[metadata]") {
   const ScratchDirectory directory;
   PvImage first{directory.file("pv0"), kPv0Id};
   PvImage second{directory.file("pv1"), kPv1Id};

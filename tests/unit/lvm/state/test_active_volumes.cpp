@@ -84,7 +84,7 @@ TEST_CASE("an inactive RAID is healthy, its images are out of sync", "[metadata]
   CHECK(condition_of(group, {}, "r_rimage_0") == LvCondition{});
 }
 
-TEST_CASE("legs that a reshape removed, and write-mostly legs", "[metadata]") {
+TEST_CASE("lv_attr shows write-mostly legs and legs that a reshape removed", "[metadata]") {
   auto group = raid_group();
   group.find("r_rimage_1")->traits.add(LvTrait::kRemoveAfterReshape);
   CHECK(condition_of(group, {}, "r").health == 'R');
@@ -93,7 +93,7 @@ TEST_CASE("legs that a reshape removed, and write-mostly legs", "[metadata]") {
   CHECK(condition_of(group, {}, "r_rimage_1").health == 'w');
 }
 
-TEST_CASE("the status of a RAID with snapshots is below them", "[metadata]") {
+TEST_CASE("a RAID with snapshots takes its status from the -real device", "[metadata]") {
   auto group = raid_group();
   group.find("r")->traits.add(LvTrait::kSnapshotOrigin);
   auto devices = all_active(group);
@@ -115,7 +115,7 @@ TEST_CASE("the images of a mirror are in sync if the whole mirror is", "[metadat
   CHECK_FALSE(condition_of(group, {}, "m_mimage_0").in_sync);
 }
 
-TEST_CASE("a volume under a cache has only its layer, and the cache pool has the cache's state",
+TEST_CASE("a cache origin uses its -real device, and the cache pool has the cache's health",
           "[metadata]") {
   VolumeGroupMetadata group;
   const LvMetadata cached = lv_named("c", LvKind::kCache);

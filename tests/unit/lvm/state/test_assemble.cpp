@@ -48,7 +48,7 @@ std::string attr_of(const model::VolumeGroup& group, std::string_view name) {
 
 }  // namespace
 
-TEST_CASE("an inactive group", "[metadata]") {
+TEST_CASE("assemble builds an inactive group from metadata alone", "[metadata]") {
   const model::VolumeGroup group = assemble(sample(), {});
   CHECK(group.id == kVgId);
   CHECK(group.seqno == 42);
@@ -93,7 +93,7 @@ TEST_CASE("active volumes have their device", "[metadata]") {
   CHECK_FALSE(group.find("str")->device);
 }
 
-TEST_CASE("a used pool is active with its own device, and its device is the layer", "[metadata]") {
+TEST_CASE("an active pool in use reports its -tpool device", "[metadata]") {
   model::VgDevices devices;
   devices.volumes = {{kPool, {device(8), {}}}, {kThin, {device(9), {}}}};
   devices.thin_pools = {{kPool, thin_pool(7)}};

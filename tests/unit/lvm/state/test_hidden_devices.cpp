@@ -14,7 +14,7 @@ TEST_CASE("the host's filter decides as in LVM [P-STATE-7]", "[state]") {
   CHECK(setting_in("devices {\n\tglobal_filter=1\n\tfilter=2\n}\n", "filter") == "2");
 }
 
-TEST_CASE("no entry of a devices file can match an unknown virtual device [P-STATE-10]",
+TEST_CASE("the restricted devices file drops entries that may match virtual devices [P-STATE-10]",
           "[state]") {
   const std::string disk = "IDTYPE=sys_wwid IDNAME=naa.5000 DEVNAME=/dev/sda PVID=a\n";
   const std::string others =

@@ -44,7 +44,7 @@ LvCondition condition_with(LvCondition::Snapshot snapshot) {
 
 }  // namespace
 
-TEST_CASE("each kind of volume has its letters", "[metadata]") {
+TEST_CASE("lv_attr shows each volume type", "[metadata]") {
   CHECK(active(volume(LvKind::kPlain)) == "-wi-a-----");
   CHECK(active(volume(LvKind::kPlain, {LvTrait::kVirtual})) == "vwi-a-v---");
   CHECK(active(volume(LvKind::kMirror)) == "mwi-a-m---");
@@ -59,7 +59,7 @@ TEST_CASE("each kind of volume has its letters", "[metadata]") {
   CHECK(active(volume(LvKind::kWritecache)) == "Cwi-a-C---");
 }
 
-TEST_CASE("each part of a volume has its letters", "[metadata]") {
+TEST_CASE("lv_attr shows each sub-LV type", "[metadata]") {
   CHECK(active(part({LvTrait::kThinPoolData})) == "Twi-a-----");
   CHECK(active(part({LvTrait::kThinPoolMetadata})) == "ewi-a-----");
   CHECK(active(part({LvTrait::kPoolSpare})) == "ewi-a-----");
@@ -83,7 +83,7 @@ TEST_CASE("an image shows whether it is in sync", "[metadata]") {
   CHECK(active(volume(LvKind::kPlain, {LvTrait::kRaidImage}), in_sync) == "Iwi-a-r---");
 }
 
-TEST_CASE("snapshots and their origins", "[metadata]") {
+TEST_CASE("lv_attr shows snapshots and their origins", "[metadata]") {
   CHECK(active(volume(LvKind::kPlain, {LvTrait::kCowStore})) == "swi-a-s---");
   CHECK(active(volume(LvKind::kPlain, {LvTrait::kCowStore, LvTrait::kMergingSnapshot})) ==
         "Swi-a-s---");
@@ -127,7 +127,7 @@ TEST_CASE("permissions come from the metadata, R if only the device is read-only
   CHECK(active(lv) == "--i-a-----");
 }
 
-TEST_CASE("policy, fixed minor and activation skip", "[metadata]") {
+TEST_CASE("lv_attr shows allocation policy, fixed minor and activation skip", "[metadata]") {
   LvMetadata lv = volume(LvKind::kPlain);
   lv.allocation = 'c';
   lv.fixed_minor = true;
@@ -135,7 +135,7 @@ TEST_CASE("policy, fixed minor and activation skip", "[metadata]") {
   CHECK(active(lv) == "-wcma----k");
 }
 
-TEST_CASE("the device's state", "[metadata]") {
+TEST_CASE("lv_attr shows the device state", "[metadata]") {
   const LvMetadata lv = volume(LvKind::kPlain);
   model::DeviceState device;
   device.open_count = 2;

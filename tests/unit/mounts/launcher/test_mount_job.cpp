@@ -52,7 +52,7 @@ bool is_refused(const internal::MountJob& job, const JobLimits& limits = kLimits
 
 }  // namespace
 
-TEST_CASE("a job gets the supervisor's roots, whatever it brought [P-MOUNT-2]", "[supervisor]") {
+TEST_CASE("the supervisor overwrites the mount roots of a job [P-MOUNT-2]", "[supervisor]") {
   internal::MountJob job = good_mount();
   job.add_roots("/");
   job.mutable_mount()->set_fs_type("ext4");
@@ -68,7 +68,7 @@ TEST_CASE("a job gets the supervisor's roots, whatever it brought [P-MOUNT-2]", 
   CHECK(checked_mount_job(list, kLimits)->roots_size() == 1);
 }
 
-TEST_CASE("a server gone mad mounts nothing else [P-MOUNT-2, P-MOUNT-3, P-MOUNT-5]",
+TEST_CASE("the supervisor rejects unsafe mount jobs [P-MOUNT-2, P-MOUNT-3, P-MOUNT-5]",
           "[supervisor]") {
   struct Case {
     const char* what;
@@ -132,7 +132,7 @@ TEST_CASE("only a volume of a configured group grows [P-MOUNT-3, P-MOUNT-16]", "
   CHECK(is_refused(job));
 }
 
-TEST_CASE("a usage is of a configured group and a target below a root [P-MOUNT-2, P-MOUNT-18]",
+TEST_CASE("a usage job needs a configured group and a target below a root [P-MOUNT-2, P-MOUNT-18]",
           "[supervisor]") {
   internal::MountJob job;
   internal::GetUsage& usage = *job.mutable_usage();
@@ -150,8 +150,7 @@ TEST_CASE("a usage is of a configured group and a target below a root [P-MOUNT-2
   CHECK(is_refused(job));
 }
 
-TEST_CASE("a job gets the supervisor's root of kubelet, whatever it brought [P-CSI-30]",
-          "[supervisor]") {
+TEST_CASE("the supervisor overwrites the kubelet root of a job [P-CSI-30]", "[supervisor]") {
   internal::MountJob job = good_stage();
   job.mutable_kubelet()->set_path("/");
   job.mutable_kubelet()->set_driver("other");
@@ -213,7 +212,7 @@ TEST_CASE(
   CHECK(is_refused(job, kCsiLimits));
 }
 
-TEST_CASE("a published device has nothing of a file system [P-CSI-39]", "[supervisor]") {
+TEST_CASE("a block publish job allows no staging path, type or flags [P-CSI-39]", "[supervisor]") {
   internal::MountJob job;
   internal::PublishVolume& publish = *job.mutable_publish();
   *publish.mutable_device() = good_mount().mount().device();
@@ -225,7 +224,8 @@ TEST_CASE("a published device has nothing of a file system [P-CSI-39]", "[superv
   CHECK(is_refused(job, kCsiLimits));
 }
 
-TEST_CASE("an unmount can name any target of kubelet, alone [P-CSI-30, P-CSI-41]", "[supervisor]") {
+TEST_CASE("an unmount job accepts a kubelet target only on its own [P-CSI-30, P-CSI-41]",
+          "[supervisor]") {
   const auto target =
       GENERATE(kStagingTarget, kBlockStagingTarget, kPodMountTarget, kPodDeviceTarget);
   internal::MountJob job;
@@ -241,8 +241,7 @@ TEST_CASE("an unmount can name any target of kubelet, alone [P-CSI-30, P-CSI-41]
   CHECK(is_refused(job, kCsiLimits));
 }
 
-TEST_CASE("a usage can be of a target of kubelet where a volume is visible [P-CSI-43]",
-          "[supervisor]") {
+TEST_CASE("a usage job accepts any kubelet target but block staging [P-CSI-43]", "[supervisor]") {
   internal::MountJob job;
   internal::GetUsage& usage = *job.mutable_usage();
   *usage.mutable_device() = good_mount().mount().device();
@@ -259,8 +258,7 @@ TEST_CASE("a usage can be of a target of kubelet where a volume is visible [P-CS
   CHECK(is_refused(job, kCsiLimits));
 }
 
-TEST_CASE("a job gets the mkfs options of lvmd.yaml, whatever it brought [P-MKFS-1]",
-          "[supervisor]") {
+TEST_CASE("the supervisor takes a job's mkfs options from lvmd.yaml [P-MKFS-1]", "[supervisor]") {
   JobLimits limits = kCsiLimits;
   if (GENERATE(true, false))
     limits.catalog.mkfs_option_classes.emplace_back().options["ext4"] = {"-m0"};

@@ -32,7 +32,7 @@ std::vector<pid_t> children() {
 
 }  // namespace
 
-TEST_CASE("at most 16 new mounters run, collected ones make room [P-MOUNT-14]", "[supervisor]") {
+TEST_CASE("at most 16 new mounters run until one is reaped [P-MOUNT-14]", "[supervisor]") {
   // Each ends at once, and counts until it is collected.
   Mounters mounters = mounters_of("/bin/true");
   internal::MountJob job;
@@ -47,7 +47,7 @@ TEST_CASE("at most 16 new mounters run, collected ones make room [P-MOUNT-14]", 
   while (!children().empty()) mounters.reap();
 }
 
-TEST_CASE("slow mounters count only for their own volume [P-MOUNT-14]", "[supervisor]") {
+TEST_CASE("slow mounters have a per-volume limit and a total limit [P-MOUNT-14]", "[supervisor]") {
   Mounters mounters = mounters_of("/bin/true");
   Mounters::Clock::time_point now;
   const auto is_refused = [&](const std::string& volume) {
@@ -65,7 +65,7 @@ TEST_CASE("slow mounters count only for their own volume [P-MOUNT-14]", "[superv
   while (!children().empty()) mounters.reap();
 }
 
-TEST_CASE("a job goes to a mounter that waits", "[supervisor]") {
+TEST_CASE("an idle mounter gets the next job", "[supervisor]") {
   // It reads its standard input to the end before it writes.
   Mounters mounters = mounters_of("/usr/bin/sort");
   internal::MountJob job;

@@ -132,7 +132,7 @@ TEST_CASE("a directory with any entry is not empty, and the error names the entr
   CHECK(check_empty(*directory, "/mounts/a"));
 }
 
-TEST_CASE("only the last part of a target of kubelet is created [P-CSI-30]", "[mounter]") {
+TEST_CASE("only the last part of a kubelet target is created [P-CSI-30]", "[mounter]") {
   const Root root;
   const auto mount_target = root.mount_target({"pv", "mount"});
   for (const auto open : {open_directory, open_file}) {
@@ -150,7 +150,7 @@ TEST_CASE("only the last part of a target of kubelet is created [P-CSI-30]", "[m
   CHECK(open_directory(mount_target, Missing::kCreateLast));
 }
 
-TEST_CASE("a missing root of kubelet is not created [P-CSI-30]", "[mounter]") {
+TEST_CASE("a missing kubelet root is not created [P-CSI-30]", "[mounter]") {
   const Root root;
   const filesystem::MountTarget mount_target{.root = root.path / "kubelet", .parts = {"mount"}};
   const Error error = refusal(open_directory(mount_target, Missing::kCreateLast));

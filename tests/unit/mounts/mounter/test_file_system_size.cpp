@@ -43,7 +43,7 @@ TEST_CASE("a superblock of ext4 has blocks and their size [P-MOUNT-16]", "[mount
         FileSystemSize{.bytes = std::uint64_t{7} * 1024, .block = 1024});
 }
 
-TEST_CASE("what is not a superblock of ext4 has no size [P-MOUNT-16]", "[mounter]") {
+TEST_CASE("an invalid ext4 superblock yields no size [P-MOUNT-16]", "[mounter]") {
   CHECK(ext4::size_in({}).error().code == Code::kInternal);
   auto superblock = superblock_of(1);
   put(superblock, 0x18, 64);
@@ -61,7 +61,7 @@ TEST_CASE("a file system grows by whole blocks and never shrinks [P-MOUNT-16]", 
   CHECK(blocks_to_fill(size, 0) == 0);
 }
 
-TEST_CASE("another file system does not grow [P-MOUNT-17]", "[mounter]") {
+TEST_CASE("an unsupported file system is not expanded [P-MOUNT-17]", "[mounter]") {
   const ListedMount mount{.point = {.target = "/a", .file_system = {}, .fs_type = "vfat"},
                           .target = "/a"};
   const auto grown = expand_mount({.name = "vg/a", .number = {}}, mount, {});

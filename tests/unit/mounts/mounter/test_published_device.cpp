@@ -41,7 +41,7 @@ TEST_CASE("the publications of a device are the mounts of its node [P-CSI-39]", 
   CHECK(publications_of(table, {253, 8}, sys.path).empty());
 }
 
-TEST_CASE("a device is read-only if it has read-only publications alone [P-CSI-40]", "[mounter]") {
+TEST_CASE("a device is read-only if it has only read-only publications [P-CSI-40]", "[mounter]") {
   const filesystem::MountPoint reader = node_at("/p/a", "/dm-7", true);
   const filesystem::MountPoint writer = node_at("/p/b", "/dm-7");
   const filesystem::MountPoint file_system{.target = "/srv",

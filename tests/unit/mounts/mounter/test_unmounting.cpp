@@ -43,7 +43,7 @@ struct Kubelet {
 
 }  // namespace
 
-TEST_CASE("a target that does not exist is unmounted [P-CSI-41]", "[mounter]") {
+TEST_CASE("unmounting a missing target succeeds [P-CSI-41]", "[mounter]") {
   const Kubelet kubelet;
   const auto target = GENERATE(kStaging, kBlockStaging, kPodMount, kPodDevice);
   CHECK(kubelet.unmounts(target));
@@ -54,7 +54,7 @@ TEST_CASE("a target that does not exist is unmounted [P-CSI-41]", "[mounter]") {
   CHECK(unmount(target, {.path = "/nonexistent/kubelet", .driver = "topolvm.io"}));
 }
 
-TEST_CASE("what the driver made is removed, and kubelet's directories stay [P-CSI-41]",
+TEST_CASE("unmounting removes the driver's targets and keeps kubelet's directories [P-CSI-41]",
           "[mounter]") {
   const Kubelet kubelet;
   for (const auto& target : {kStaging, kBlockStaging, kPodMount})
@@ -70,7 +70,7 @@ TEST_CASE("what the driver made is removed, and kubelet's directories stay [P-CS
   CHECK(fs::exists(kubelet.path(kPodDevice).parent_path()));
 }
 
-TEST_CASE("what the driver did not make stays at its target [P-CSI-41]", "[mounter]") {
+TEST_CASE("unmounting keeps symlinks and non-empty files and directories [P-CSI-41]", "[mounter]") {
   const Kubelet kubelet;
   const auto target = GENERATE(kPodMount, kPodDevice);
   const fs::path path = kubelet.path(target);

@@ -54,7 +54,7 @@ TEST_CASE("a call is listed once, with its last failure [P-MOUNT-22]", "[mount]"
   CHECK(failures.list(kStart).front().reason == "INTERNAL");
 }
 
-TEST_CASE("a call that only met another call of the volume has not failed [P-MOUNT-22]",
+TEST_CASE("a call aborted by a concurrent call is not recorded as a failure [P-MOUNT-22]",
           "[mount]") {
   CallFailures failures;
   failures.record("one", CsiCall::kStage, make_error(Code::kAborted, "in progress"), kStart);
@@ -69,7 +69,7 @@ TEST_CASE("a call that waits for a restore has not failed [P-MOUNT-22]", "[mount
   CHECK(listed(failures).empty());
 }
 
-TEST_CASE("a success ends the failures of the calls that it overtakes [P-MOUNT-22]", "[mount]") {
+TEST_CASE("a successful call clears the failures that it supersedes [P-MOUNT-22]", "[mount]") {
   const auto left_after = [](CsiCall success) {
     CallFailures failures;
     for (const CsiCall call : {CsiCall::kStage, CsiCall::kPublish, CsiCall::kExpand,
@@ -88,7 +88,7 @@ TEST_CASE("a success ends the failures of the calls that it overtakes [P-MOUNT-2
   CHECK(left_after(CsiCall::kUnstage).empty());
 }
 
-TEST_CASE("a failure that nobody repeats is dropped after 10 minutes [P-MOUNT-22]", "[mount]") {
+TEST_CASE("a failure expires after 10 minutes unless it recurs [P-MOUNT-22]", "[mount]") {
   CallFailures failures;
   CHECK_FALSE(failures.next_expiry());
   failures.record("one", CsiCall::kStage, busy(), kStart);

@@ -35,7 +35,8 @@ TEST_CASE("a refused creation is retried less often [R-FAIL-10]", "[reconciler][
   CHECK(retry_after(100, 0.5, kRefusalBackoff) == std::chrono::seconds{300});
 }
 
-TEST_CASE("an unchanged version has the status that was written [R-KUBE-13]", "[reconciler][run]") {
+TEST_CASE("the tracker keeps the written status for the same resourceVersion [R-KUBE-13]",
+          "[reconciler][run]") {
   ObjectTracker book;
   LogicalVolume shown;
   shown.key.name = "data";
@@ -70,7 +71,7 @@ TEST_CASE("a key is held by one worker at a time [R-RUN-2]", "[reconciler][run]"
   CHECK(queue.pop() == a);
 }
 
-TEST_CASE("the earlier time of a key counts", "[reconciler][run]") {
+TEST_CASE("the work queue keeps the earliest due time of a key", "[reconciler][run]") {
   WorkQueue queue;
   const Key a{.name = "a"};
   const auto now = WorkQueue::Clock::now();
@@ -171,7 +172,7 @@ TEST_CASE("a changed request ends the backoff, a changed status does not [R-FAIL
   CHECK(book.of(volume).failures == 0);
 }
 
-TEST_CASE("a version that was overwritten is ignored", "[reconciler][run]") {
+TEST_CASE("the tracker ignores a superseded resourceVersion", "[reconciler][run]") {
   ObjectTracker book;
   LogicalVolume before;
   before.key.name = "data";

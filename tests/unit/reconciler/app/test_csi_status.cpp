@@ -26,7 +26,7 @@ using Events = std::vector<std::string>;
 
 }  // namespace
 
-TEST_CASE("a creation is Creating, then Created in the write of the volume [R-CSI-5, R-CSI-6]",
+TEST_CASE("creation writes Creating, then Created with the volume status [R-CSI-5, R-CSI-6]",
           "[reconciler][run]") {
   CsiWorld world;
   CHECK(world.reconcile() == ReconcileResult::kSettled);
@@ -117,7 +117,7 @@ TEST_CASE("after a conflict the CSI status is written to the newer object at onc
   CHECK(world.state() == "VolumeReady");
 }
 
-TEST_CASE("a refused growth is Failed in the write of its cause, until it succeeds [R-CSI-4]",
+TEST_CASE("a refused expansion sets Failed with its cause until a retry succeeds [R-CSI-4]",
           "[reconciler][run]") {
   CsiWorld world;
   world.finish();

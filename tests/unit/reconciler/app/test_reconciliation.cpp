@@ -46,7 +46,7 @@ TEST_CASE("a larger size grows the volume [R-GROW-1, R-GROW-2]", "[reconciler][r
   CHECK(world.store.object.status.current_size == Quantity{2147483648});
 }
 
-TEST_CASE("the file system of a published volume is expanded, and may refuse [R-GROW-5]",
+TEST_CASE("a refused file system expansion does not fail the volume's expansion [R-GROW-5]",
           "[reconciler][run]") {
   ObjectWorld world;
   world.finish();
@@ -67,8 +67,7 @@ TEST_CASE("an object with an unknown class gets no finalizer [R-REC-2]", "[recon
   CHECK_FALSE(world.store.object.has_finalizer);
 }
 
-TEST_CASE("the versions that a reconciliation overwrote are known afterwards",
-          "[reconciler][run]") {
+TEST_CASE("a reconciliation records the resourceVersions that it superseded", "[reconciler][run]") {
   ObjectWorld world;
   world.store.object.resource_version = "1";
   Reconciliation reconciliation{
@@ -249,7 +248,7 @@ TEST_CASE("an invalid claim does not prevent the volume [R-CREATE-9]", "[reconci
   }
 }
 
-TEST_CASE("a default class that moves between two reconciliations leads to one volume [R-CREATE-8]",
+TEST_CASE("a change of the default class between retries creates no second volume [R-CREATE-8]",
           "[reconciler][run]") {
   ObjectWorld world;
   world.store.object.spec.device_class.clear();
@@ -264,7 +263,7 @@ TEST_CASE("a default class that moves between two reconciliations leads to one v
   CHECK(world.service.calls == Calls{"find ssd"});
 }
 
-TEST_CASE("the events of an object from creation to deletion [R-EVENT-1]", "[reconciler][run]") {
+TEST_CASE("an object gets events from creation to deletion [R-EVENT-1]", "[reconciler][run]") {
   ObjectWorld world;
   world.finish();
   world.store.object.spec.size = "2Gi";

@@ -104,7 +104,7 @@ TEST_CASE("a restored volume is created when its data is complete [R-CSI-3]", "[
   CHECK(change.status->failure->call == "CreateVolume");
 }
 
-TEST_CASE("a growth ends in Resized until the pods change [R-CSI-3]", "[reconciler][csi]") {
+TEST_CASE("an expansion ends in Resized until the pods change [R-CSI-3]", "[reconciler][csi]") {
   CHECK(state_of(in_state("Resizing", 1), used({.staged = true, .publications = 1})) == "Resized");
   CHECK(state_of(in_state("Resized", 1), used({.staged = true, .publications = 2})) == "Published");
   CHECK(state_of(in_state("Resized", 1), used({.staged = true})) == "VolumeReady");
@@ -182,7 +182,7 @@ TEST_CASE("without a report of lvmd the CSI status stays, without a driver it is
   CHECK_FALSE(disabled.event);
 }
 
-TEST_CASE("an object that is left alone keeps its CSI status [R-CSI-5, R-OBJ-5, R-PLAN-2]",
+TEST_CASE("a released or pendingdeletion object keeps its CSI status [R-CSI-5, R-OBJ-5, R-PLAN-2]",
           "[reconciler][csi]") {
   LogicalVolume object = in_state("Published", 1);
   SECTION("another controller is about to take it over") {
@@ -196,7 +196,7 @@ TEST_CASE("an object that is left alone keeps its CSI status [R-CSI-5, R-OBJ-5, 
   CHECK_FALSE(change_of(object).event);
 }
 
-TEST_CASE("an edge of the diagram has an event with its own reason [R-CSI-6]",
+TEST_CASE("a transition of the state diagram has its own event reason [R-CSI-6]",
           "[reconciler][csi]") {
   const auto event =
       change_of(in_state("VolumeReady"), used({.staged = true, .publications = 1})).event;
@@ -209,7 +209,8 @@ TEST_CASE("an edge of the diagram has an event with its own reason [R-CSI-6]",
         Event{.reason = "VolumeRequested", .message = "csiStatus is Creating"});
 }
 
-TEST_CASE("a change without an edge is Observed [R-CSI-6]", "[reconciler][csi]") {
+TEST_CASE("a change outside the state diagram has the reason Observed [R-CSI-6]",
+          "[reconciler][csi]") {
   // The node was rebooted.
   CHECK(change_of(in_state("Published", 1)).event ==
         Event{.reason = "Observed", .message = "csiStatus is Created, previously Published"});
@@ -237,7 +238,7 @@ TEST_CASE("another number of pods changes the status without an event [R-CSI-6]"
   CHECK_FALSE(change.event);
 }
 
-TEST_CASE("writing the status once is enough, from every state [R-CSI-5]", "[reconciler][csi]") {
+TEST_CASE("the CSI status converges after one write [R-CSI-5]", "[reconciler][csi]") {
   const std::vector<client::VolumeUse> uses{
       {},
       {.staged = true},

@@ -70,7 +70,8 @@ TEST_CASE("the watcher connects again and reports what has changed meanwhile [R-
   watcher.stop();
 }
 
-TEST_CASE("the use stays known while lvmd is away [R-CSI-2]", "[reconciler][csi]") {
+TEST_CASE("the watcher keeps the last report while lvmd is unreachable [R-CSI-2]",
+          "[reconciler][csi]") {
   FakeUses service{{{.csi_driver = "topolvm.io", .volumes = {{"one", {.staged = true}}}}}};
   UseTable table;
   std::mutex mutex;

@@ -97,7 +97,7 @@ TEST_CASE("only an orphan with this store's owner mark is removed [R-LEDG-5]",
   CHECK(orphans.removable(kStart + seconds{90}, seconds{60}, kOwner).size() == 1);
 }
 
-TEST_CASE("an object misses its volume only when its class was listed [R-LEDG-2]",
+TEST_CASE("a volume counts as missing only if its class was listed [R-LEDG-2]",
           "[reconciler][ledger]") {
   OrphanTracker orphans;
   const Inventory inventory{.classes = {"", "ssd"}, .volumes = {volume(kOther)}};
@@ -250,7 +250,7 @@ TEST_CASE("the report of orphans names volumes and objects [R-LEDG-4]", "[reconc
   keeper.stop();
 }
 
-TEST_CASE("every record claims its volume, an unusable one hides others [R-LEDG-3]",
+TEST_CASE("each record references its volume, and a corrupt one fails the list [R-LEDG-3]",
           "[reconciler][ledger]") {
   test::DirectoryWorld world;
   world.restart();
@@ -268,7 +268,7 @@ TEST_CASE("every record claims its volume, an unusable one hides others [R-LEDG-
   CHECK_FALSE(world.store().volume_references().has_value());
 }
 
-TEST_CASE("every object of the node claims its volume [R-LEDG-3]", "[reconciler][ledger]") {
+TEST_CASE("every object of the node references its volume [R-LEDG-3]", "[reconciler][ledger]") {
   kube_store::ObjectCache cache{"n1"};
   cache.on_change([](const Key&) {});
   LogicalVolume object;
@@ -289,7 +289,7 @@ TEST_CASE("every object of the node claims its volume [R-LEDG-3]", "[reconciler]
   CHECK_FALSE(cache.volume_references().front().has_volume);
 }
 
-TEST_CASE("an object waits for its volume from when it was first seen [R-SERVE-4]",
+TEST_CASE("provisioning time starts when the object is first seen [R-SERVE-4]",
           "[reconciler][run]") {
   ProvisioningTimes times;
   LogicalVolume object;
@@ -305,8 +305,10 @@ TEST_CASE("an object waits for its volume from when it was first seen [R-SERVE-4
   CHECK_FALSE(times.stop_timer(object, start + seconds{6}).has_value());
 }
 
-TEST_CASE("online snapshots are off by default, and their gate is the phase [R-CLI-14, R-CLI-15]",
-          "[reconciler][run]") {
+TEST_CASE(
+    "online snapshots are off by default, and --restore-gate defaults to phase [R-CLI-14, "
+    "R-CLI-15]",
+    "[reconciler][run]") {
   const auto parse = [](std::vector<std::string> flags) {
     flags.insert(flags.begin(), "lvmd-reconciler");
     std::vector<char*> arguments;
@@ -323,7 +325,8 @@ TEST_CASE("online snapshots are off by default, and their gate is the phase [R-C
   CHECK_FALSE(parse({"--online-snapshots", "--restore-gate=never"}).has_value());
 }
 
-TEST_CASE("a grace for orphans has a unit and is not short [R-CLI-12]", "[reconciler][run]") {
+TEST_CASE("the orphan grace period needs a unit and has a minimum [R-CLI-12]",
+          "[reconciler][run]") {
   const auto parse = [](std::string flag) {
     std::string program = "lvmd-reconciler";
     std::array<char*, 3> arguments{program.data(), flag.data(), nullptr};

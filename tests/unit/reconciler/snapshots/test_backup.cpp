@@ -259,7 +259,7 @@ TEST_CASE("the backup of another object is never deleted [R-ONLINE-13]", "[recon
 }
 
 TEST_CASE(
-    "a volume that is not whole is awaited, a foreign one is an error [R-FAIL-1, R-FAIL-2, "
+    "an incomplete volume causes a retry, an unmanaged one an error [R-FAIL-1, R-FAIL-2, "
     "R-ONLINE-6]",
     "[reconciler][online]") {
   const bool is_foreign = GENERATE(false, true);

@@ -60,7 +60,7 @@ json object() {
 
 }  // namespace
 
-TEST_CASE("a new backup location is claimed, not by all nodes at once [R-STORE-2]",
+TEST_CASE("a node claims a new backup location after a delay [R-STORE-2]",
           "[reconciler][storage]") {
   CHECK(plan_check(storage(), sight()) == CheckPlan{StorageStep::kClaim, seconds{1}});
   CHECK(plan_check(storage(), sight(seconds{1})) == CheckPlan{StorageStep::kClaim, seconds{0}});
@@ -160,7 +160,7 @@ TEST_CASE("an unusable spec or secret is Error [R-STORE-3]", "[reconciler][stora
         BackupLocationPhase::kError);
 }
 
-TEST_CASE("a failure that is not about the location is no result, and is reported [R-STORE-3]",
+TEST_CASE("a check that fails for a cause unrelated to the location is retried [R-STORE-3]",
           "[reconciler][storage]") {
   const Error busy = make_error(Code::kResourceExhausted, "two transfers run already");
   const auto waiting = found(std::unexpected(busy));
@@ -185,7 +185,7 @@ TEST_CASE("a failure that is not about the location is no result, and is reporte
   CHECK_FALSE(away.status.has_value());
 }
 
-TEST_CASE("a location is checked where no claim has its repository [R-STORE-3]",
+TEST_CASE("a location check uses the reserved path .lvmd-check [R-STORE-3]",
           "[reconciler][storage]") {
   CHECK(repository_for_check("s3:https://minio/bucket") == "s3:https://minio/bucket/.lvmd-check");
   CHECK(repository_for_check("rest:https://host/") == "rest:https://host/.lvmd-check");

@@ -44,10 +44,8 @@ TEST_CASE("backup: an online snapshot becomes Pending once its volume exists [R-
   }
 }
 
-TEST_CASE(
-    "backup: the repository is the claim's, and is stored in the object before the start "
-    "[R-ONLINE-9]",
-    "[reconciler][online]") {
+TEST_CASE("backup: the status records the claim's repository before the start [R-ONLINE-9]",
+          "[reconciler][online]") {
   LogicalVolume snapshot = backed_up(SnapshotPhase::kPending);
   snapshot.status.snapshot->repository.clear();
   Observed observed{.snapshot = {.online = enabled()}};
@@ -66,7 +64,8 @@ TEST_CASE(
   CHECK(named.phase == SnapshotPhase::kPending);
 }
 
-TEST_CASE("backup: Pending is started, and runs [R-ONLINE-5, R-ONLINE-6]", "[reconciler][online]") {
+TEST_CASE("a Pending backup starts and becomes Running [R-ONLINE-5, R-ONLINE-6]",
+          "[reconciler][online]") {
   const LogicalVolume snapshot = backed_up(SnapshotPhase::kPending);
   CHECK(plan(snapshot, {.snapshot = {.online = enabled()}}) == Step{FindBackupLocation{kStorage}});
   CHECK(plan(snapshot, {.snapshot = {.online = enabled(), .location_base = kBase}}) ==
@@ -101,7 +100,7 @@ TEST_CASE("credentials are sent only to repositories within their backup locatio
   CHECK(step_of<UnmetTransferPrecondition>(step).error.reason == "FOREIGN_REPOSITORY");
 }
 
-TEST_CASE("is operation running? Then its state is read, and its end awaited [R-ONLINE-7]",
+TEST_CASE("the reconciler follows a running transfer and throttles progress updates [R-ONLINE-7]",
           "[reconciler][online]") {
   LogicalVolume snapshot = backed_up(SnapshotPhase::kRunning);
   CHECK(plan(snapshot, {.snapshot = {.online = enabled()}}) ==
@@ -144,7 +143,8 @@ TEST_CASE("a running transfer that lvmd does not know is started again [R-ONLINE
   CHECK(snapshot_in(snapshot, observed).phase == SnapshotPhase::kRunning);
 }
 
-TEST_CASE("backup: execute succeeded [R-ONLINE-5, R-ONLINE-7]", "[reconciler][online]") {
+TEST_CASE("a successful backup records its result and removes the LV [R-ONLINE-5, R-ONLINE-7]",
+          "[reconciler][online]") {
   LogicalVolume snapshot = backed_up(SnapshotPhase::kRunning);
   Transfer transfer = ended(TransferPhase::kSucceeded);
   transfer.snapshot_id = "4bba301e";

@@ -135,7 +135,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a decision is also stored in an object that has its finalizer already [R-ONLINE-2]",
+TEST_CASE("restore-from is also stored in an object that already has its finalizer [R-ONLINE-2]",
           "[reconciler][online]") {
   LogicalVolume clone = new_clone();
   clone.has_metadata = clone.has_finalizer = true;
@@ -145,7 +145,7 @@ TEST_CASE("a decision is also stored in an object that has its finalizer already
   CHECK(plan(clone, observed) == Step{AddFinalizer{.restore_from = "uid-s"}});
 }
 
-TEST_CASE("gate volumeid: volumeID comes with the end of the restore [R-ONLINE-4]",
+TEST_CASE("the gate volumeid sets volumeID only after the restore [R-ONLINE-4]",
           "[reconciler][online]") {
   LogicalVolume clone = new_clone();
   clone.has_metadata = clone.has_finalizer = true;

@@ -8,7 +8,7 @@ using namespace lvmd;
 using namespace lvmd::reconciler;
 using namespace lvmd::reconciler::test;
 
-TEST_CASE("finalization: no finalizer, or no transfer that was started [R-ONLINE-8]",
+TEST_CASE("finalization skips the backup without a finalizer or a started transfer [R-ONLINE-8]",
           "[reconciler][online]") {
   const Observed observed{.snapshot = {.online = enabled()}};
   LogicalVolume unheld = removed(backed_up(SnapshotPhase::kSucceeded));
@@ -97,7 +97,7 @@ TEST_CASE("finalization of a restored volume: cancel, RemoveLV, remove the final
         Step{Remove{}});
 }
 
-TEST_CASE("the cleaned snapshot of a backup that is to go is no removal of the object",
+TEST_CASE("deleting an object deletes its backup even if the local snapshot is gone",
           "[reconciler][online]") {
   const LogicalVolume snapshot = removed(backed_up(SnapshotPhase::kSucceeded));
   CHECK(snapshot_in(snapshot, {.snapshot = {.online = enabled(), .volume_removed = true}})

@@ -104,7 +104,7 @@ TEST_CASE("another operator's backup keeps its local snapshot [R-ONLINE-13]",
   CHECK(plan(foreign(backed_up(SnapshotPhase::kSucceeded)), {}) == Step{Nothing{}});
 }
 
-TEST_CASE("a backup without its place keeps the local snapshot [R-ONLINE-13]",
+TEST_CASE("an incomplete or foreign backup status keeps the local snapshot [R-ONLINE-13]",
           "[reconciler][online]") {
   LogicalVolume snapshot = backed_up(SnapshotPhase::kSucceeded);
   SECTION("no repository") { snapshot.status.snapshot->repository.clear(); }

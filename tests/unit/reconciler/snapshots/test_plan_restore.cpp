@@ -73,7 +73,8 @@ TEST_CASE("restore: from the repository of the source's backup, once that is sto
   }
 }
 
-TEST_CASE("restore: complete, running, succeeded, failed [R-ONLINE-6]", "[reconciler][online]") {
+TEST_CASE("the status of a restore follows the phase of its transfer [R-ONLINE-6]",
+          "[reconciler][online]") {
   const Observed observed{.snapshot = {.online = enabled()}};
   SECTION("is operation complete? Succeeded: nothing") {
     CHECK(plan(restored(SnapshotPhase::kSucceeded), observed) == Step{Nothing{}});

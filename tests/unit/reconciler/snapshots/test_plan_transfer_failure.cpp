@@ -34,10 +34,8 @@ TEST_CASE("a start that can succeed later is not a failure", "[reconciler][onlin
     CHECK_FALSE(refused_transfer(Operation::kBackup, make_error(code, "x")).has_value());
 }
 
-TEST_CASE(
-    "execution error: Failed, with lvmd's code and message, and no code of the volume "
-    "[R-ONLINE-7]",
-    "[reconciler][online]") {
+TEST_CASE("a failed transfer sets status.snapshot.error, but not status.code [R-ONLINE-7]",
+          "[reconciler][online]") {
   for (const char* const code : {"VolumeMountFailed", "SnapshotExecutionFailed"}) {
     INFO(code);
     Transfer transfer = failed(false);
@@ -61,7 +59,7 @@ TEST_CASE("a cancelled transfer has failed", "[reconciler][online]") {
   CHECK_FALSE(snapshot.error->transient);
 }
 
-TEST_CASE("Failed becomes Pending again after a transient cause, ten times [R-ONLINE-6]",
+TEST_CASE("a transfer is retried up to ten times after transient failures [R-ONLINE-6]",
           "[reconciler][online]") {
   CHECK(plan(failed_backup(true), {.snapshot = {.online = enabled()}}) == Step{AwaitRetry{1}});
   const SnapshotStatus again =
@@ -95,7 +93,7 @@ TEST_CASE("a changed annotation requests a failed transfer again [R-ONLINE-6]",
   }
 }
 
-TEST_CASE("an unmet precondition of a transfer is in its condition, and never in code",
+TEST_CASE("an unmet precondition of a transfer sets a condition, not status.code",
           "[reconciler][online]") {
   const Error error =
       make_error(Code::kFailedPrecondition, "no such key").because("NO_CREDENTIALS");

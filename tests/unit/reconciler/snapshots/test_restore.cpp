@@ -10,8 +10,7 @@ using namespace lvmd;
 using namespace lvmd::reconciler;
 using namespace lvmd::reconciler::test;
 
-TEST_CASE("a failed look-up decides nothing: nothing is created [R-ONLINE-1]",
-          "[reconciler][online]") {
+TEST_CASE("a failed lookup creates no volume [R-ONLINE-1]", "[reconciler][online]") {
   OnlineWorld world;
   world.be_restored();
   world.store.others.begin()->second.status.snapshot.reset();
@@ -60,7 +59,7 @@ TEST_CASE("a restore does not start without its PersistentVolume [R-ONLINE-3]",
   }
 }
 
-TEST_CASE("one object's decision is not another's [R-ONLINE-11]", "[reconciler][online]") {
+TEST_CASE("a restore does not affect other objects [R-ONLINE-11]", "[reconciler][online]") {
   OnlineWorld restored;
   restored.be_restored();
   REQUIRE(restored.reconcile() == ReconcileResult::kWaiting);

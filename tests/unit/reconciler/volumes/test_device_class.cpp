@@ -28,7 +28,7 @@ TEST_CASE("the classes of spec.vgName are read before anything else [R-OBJ-17]",
   CHECK(plan_volume(volume, {}) == VolumeStep{LookUp{}});
 }
 
-TEST_CASE("growth and removal read the classes too, a settled object does not [R-OBJ-17]",
+TEST_CASE("expansion and removal read the classes too, a settled object does not [R-OBJ-17]",
           "[reconciler][plan]") {
   LogicalVolume volume = older_object();
   volume.has_metadata = volume.has_finalizer = true;
@@ -46,7 +46,7 @@ TEST_CASE("growth and removal read the classes too, a settled object does not [R
   CHECK(std::holds_alternative<WriteStatus>(plan_volume(settled, {})));
 }
 
-TEST_CASE("the class is the only one, or the one that has the volume [R-OBJ-17]",
+TEST_CASE("spec.vgName selects its only class, or the one with the volume [R-OBJ-17]",
           "[reconciler][plan]") {
   const LogicalVolume volume = older_object();
   CHECK(device_class_of(volume, {{"ssd", false}}) == "ssd");

@@ -81,7 +81,7 @@ TEST_CASE("a new failure is an event, transient or not [R-EVENT-1]", "[reconcile
   CHECK(event_of(volume, failed_status(volume, error))->reason == "DeleteFailed");
 }
 
-TEST_CASE("events of one kind are one, and written once a minute at most [R-EVENT-2]",
+TEST_CASE("repeated events are aggregated and written at most once a minute [R-EVENT-2]",
           "[reconciler][kube]") {
   EventAggregator aggregator;
   const Event failed{.is_warning = true, .reason = "CreateFailed", .message = "no space"};

@@ -68,8 +68,7 @@ TEST_CASE("an object that contradicts the LV neither changes nor removes it [R-I
   CHECK(world.service.volumes.at(kImportedId) == kWanted);
 }
 
-TEST_CASE("a duplicate, and an LV that no cluster made, keep the data [R-IMPORT-3]",
-          "[reconciler]") {
+TEST_CASE("deleting an import keeps a shared or manually created LV [R-IMPORT-3]", "[reconciler]") {
   const std::string id = GENERATE(true, false) ? kImportedId : "by-hand";
   ImportWorld world{id};
   if (id == kImportedId)
@@ -96,7 +95,8 @@ TEST_CASE("only the object's own UID confirms a deletion [R-DELETE-6]", "[reconc
   CHECK(world.service.volumes.empty());
 }
 
-TEST_CASE("the repository decides about an imported backup [R-IMPORT-5]", "[reconciler]") {
+TEST_CASE("an imported backup is ready only once the repository has it [R-IMPORT-5]",
+          "[reconciler]") {
   ImportWorld world;
   world.be_backup();
   if (const auto operation = GENERATE(as<std::optional<Operation>>{}, std::nullopt,

@@ -68,7 +68,8 @@ TEST_CASE("an object with pendingdeletion is not changed and not removed [R-OBJ-
   CHECK(plan_volume(volume, {}) == VolumeStep{Nothing{}});
 }
 
-TEST_CASE("keys of the older group begin with the older group [R-OBJ-1]", "[reconciler][plan]") {
+TEST_CASE("legacy objects use the legacy annotation and finalizer prefix [R-OBJ-1]",
+          "[reconciler][plan]") {
   LogicalVolume volume = new_object();
   volume.annotations["topolvm.cybozu.com/pendingdeletion"] = "true";
   CHECK(plan_volume(volume, {}) == VolumeStep{LookUp{}});
@@ -100,7 +101,7 @@ TEST_CASE("a volume created just before a crash is removed too [R-DELETE-1]",
   CHECK(plan_volume(volume, {}) == VolumeStep{Remove{}});
 }
 
-TEST_CASE("an abandoned object is released, only during its removal and only with true",
+TEST_CASE("lvmd.io/abandon applies only during deletion and only with the value true",
           "[reconciler][plan]") {
   LogicalVolume volume = removed_object();
   volume.annotations["lvmd.io/abandon"] = "true";
@@ -246,7 +247,7 @@ TEST_CASE("a volume is never created twice, even when the status was lost [R-RUN
   CHECK(status_of(plan_volume(volume, {.size = kGi})) == finished_object().status);
 }
 
-TEST_CASE("an error does not outlive its cause [R-PLAN-10, R-FAIL-6]", "[reconciler][plan]") {
+TEST_CASE("an error is cleared with its cause [R-PLAN-10, R-FAIL-6]", "[reconciler][plan]") {
   LogicalVolume volume = finished_object();
   volume.status.code = 8;
   volume.status.message = "no space";
@@ -294,7 +295,7 @@ TEST_CASE("any other error has lvmd's own code and message [R-FAIL-2]", "[reconc
   CHECK(status.current_size == kGi);
 }
 
-TEST_CASE("a growth that fails leaves the volume ready, a lost volume does not [R-OBJ-25]",
+TEST_CASE("an expansion that fails leaves the volume ready, a lost volume does not [R-OBJ-25]",
           "[reconciler][plan]") {
   const LogicalVolume volume = finished_object();
   const VolumeStatus full = failed_status(
@@ -356,7 +357,7 @@ TEST_CASE("a new spec that is wrong replaces the old failure in one write [R-FAI
   CHECK(status_of(plan_volume(volume, {})).code == 3);
 }
 
-TEST_CASE("a change of the spec that requests nothing is observed [R-OBJ-24]",
+TEST_CASE("a spec change that needs no action updates observedGeneration [R-OBJ-24]",
           "[reconciler][plan]") {
   LogicalVolume volume = finished_object();
   volume.generation = 2;
@@ -367,7 +368,7 @@ TEST_CASE("a change of the spec that requests nothing is observed [R-OBJ-24]",
   CHECK(plan_volume(volume, {}) == VolumeStep{Nothing{}});
 }
 
-TEST_CASE("an unavailable lvmd is in no object's status [R-FAIL-9]", "[reconciler][plan]") {
+TEST_CASE("no object's status reports that lvmd is unavailable [R-FAIL-9]", "[reconciler][plan]") {
   const Error away = make_error(Code::kUnavailable, "connection refused")
                          .because(api::reconciler_reason::kLvmdUnreachable);
   CHECK(is_unavailable(away));
@@ -375,10 +376,8 @@ TEST_CASE("an unavailable lvmd is in no object's status [R-FAIL-9]", "[reconcile
   CHECK_FALSE(is_unavailable(make_error(Code::kUnavailable, "VG vg0 is missing")));
 }
 
-TEST_CASE(
-    "a refused creation is distinguished from a transient failure and from one with a volume "
-    "[R-FAIL-10]",
-    "[reconciler][plan]") {
+TEST_CASE("is_refused_creation excludes transient errors and existing volumes [R-FAIL-10]",
+          "[reconciler][plan]") {
   const Error refused = make_error(Code::kResourceExhausted, "no space");
   CHECK(is_refused_creation(marked_object(), refused));
   CHECK_FALSE(is_refused_creation(marked_object(), make_error(Code::kAborted, "locked")));

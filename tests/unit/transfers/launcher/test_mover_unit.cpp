@@ -52,7 +52,7 @@ TEST_CASE("characters that unit names can't have are escaped as by systemd", "[s
 }
 
 TEST_CASE(
-    "a mover has the limits of lvmd.yaml, and writes no core [P-XFER-4, P-XFER-5, P-XFER-19, "
+    "a mover has the limits of lvmd.yaml, and writes no core dump [P-XFER-4, P-XFER-5, P-XFER-19, "
     "P-CFG-53]",
     "[supervisor]") {
   const MoverUnit unit = unit_of(sample_backup());

@@ -50,9 +50,8 @@ TEST_CASE(
   CHECK((content(path) == wanted));
 }
 
-TEST_CASE(
-    "the edges of a volume stay blank until the end, so that a restore can be repeated [P-XFER-9]",
-    "[mover]") {
+TEST_CASE("a restore writes the first and last MiB last, so that it can be retried [P-XFER-9]",
+          "[mover]") {
   const ScratchDirectory directory;
   const std::string path = directory.write("device", std::string(4 * kMiB, '\0'));
   auto device = BlockDevice::open(path, no_pulse);
@@ -68,7 +67,7 @@ TEST_CASE(
   CHECK((content(path) == std::string(4 * kMiB, 'a')));
 }
 
-TEST_CASE("a device smaller than both edges is written completely", "[mover]") {
+TEST_CASE("a device smaller than the deferred head and tail is written completely", "[mover]") {
   const ScratchDirectory directory;
   for (const std::size_t size : {std::size_t{512}, kBlockSize, kMiB, kMiB + 512, 2 * kMiB}) {
     const std::string path = directory.write("device", std::string(size, '\0'));

@@ -62,7 +62,7 @@ Status read(const std::string& stream, BlockTarget& target, std::size_t piece = 
 
 }  // namespace
 
-TEST_CASE("blocks return at their offsets for all sizes of pieces [P-XFER-7]", "[mover]") {
+TEST_CASE("a block stream restores the content for any chunk size [P-XFER-7]", "[mover]") {
   const std::string content = sample();
   const std::string stream = stream_of(content);
   for (const std::size_t piece : {std::size_t{1}, std::size_t{1000}, stream.size()}) {
@@ -129,7 +129,7 @@ TEST_CASE("a stream with a changed byte is damaged", "[mover]") {
   }
 }
 
-TEST_CASE("data behind the trailer is damage", "[mover]") {
+TEST_CASE("a stream with data after the trailer is damaged", "[mover]") {
   Memory memory;
   CHECK_FALSE(read(stream_of(sample()) + "x", memory));
 }

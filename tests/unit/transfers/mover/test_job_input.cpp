@@ -33,7 +33,7 @@ TEST_CASE("a job is read from a sealed memfd, whatever its offset [P-XFER-5]", "
   CHECK(read->SerializeAsString() == job.SerializeAsString());
 }
 
-TEST_CASE("any other file is rejected [P-XFER-5]", "[mover]") {
+TEST_CASE("a job in a file other than a sealed memfd is rejected [P-XFER-5]", "[mover]") {
   const std::string job = transfers::sample_job().SerializeAsString();
   const UniqueFd unsealed = memory(job, false);
   CHECK_FALSE(read_job(unsealed.get()));

@@ -45,7 +45,7 @@ TEST_CASE("as_interrupted() does not change an ended transfer", "[transfer]") {
   CHECK(as_interrupted(ended, sample_time(5s)).SerializeAsString() == ended.SerializeAsString());
 }
 
-TEST_CASE("the record of a dead mover is settled once, that of a running one never [P-XFER-3]",
+TEST_CASE("record_interruption fails a dead mover's record once, never a running one's [P-XFER-3]",
           "[transfer]") {
   const ScratchDirectory directory;
   REQUIRE(write_record(directory.file(""), sample_record(v1::PHASE_RUNNING, sample_time(1s))));

@@ -135,7 +135,7 @@ TEST_CASE("a group is unavailable, with LVM's message, until its first report su
   CHECK_THAT(state->group.error().message, Catch::Contains("the lock is held"));
 }
 
-TEST_CASE("while the group does not exist, this is returned once [P-STATE-1]", "[observer]") {
+TEST_CASE("a missing group is reported only once [P-STATE-1]", "[observer]") {
   Observation observation{"vg0", "/nonexistent/lvm"};
   observation.set_access(fail(Code::kUnavailable, "volume group vg0 does not exist"), kStart);
   const auto state = observation.read(kStart + 20ms);
@@ -147,8 +147,9 @@ TEST_CASE("while the group does not exist, this is returned once [P-STATE-1]", "
   CHECK_FALSE(observation.read(kStart + 50ms));
 }
 
-TEST_CASE("LVM is queried at once, and again for a group in doubt, but not too often [P-STATE-3]",
-          "[observer]") {
+TEST_CASE(
+    "discovery runs at once, and rate-limited after device events for a missing group [P-STATE-3]",
+    "[observer]") {
   Observation observation{"vg0", "/nonexistent/lvm"};
   REQUIRE(observation.discovery_due());
   CHECK(*observation.discovery_due() <= kStart);
@@ -179,7 +180,7 @@ TEST_CASE("LVM is queried again without an event if it did not answer in time [P
   CHECK(state->group.error().code == Code::kUnavailable);
 }
 
-TEST_CASE("a group that LVM refuses because of duplicate PVs exists [P-STATE-1]", "[observer]") {
+TEST_CASE("a group with duplicate PVs exists but is unreadable [P-STATE-1]", "[observer]") {
   Observation observation{"vg0", "/nonexistent/lvm"};
   observation.set_access(fail(Code::kUnavailable, "volume group vg0 does not exist"), kStart);
   CHECK_FALSE(observation.exists_but_unreadable());

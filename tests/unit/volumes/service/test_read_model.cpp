@@ -38,7 +38,8 @@ TEST_CASE("a state that a caller holds does not change [P-RUN-7]", "[server]") {
   CHECK((*model.group("vg0"))->physical_volumes[0].free.value == 7);
 }
 
-TEST_CASE("the callback runs for each applied state, not for late or foreign ones", "[server]") {
+TEST_CASE("the callback runs for applied states, not for stale ones or unknown groups",
+          "[server]") {
   ReadModel model{{"vg0"}};
   int changes = 0;
   model.on_change([&changes] { ++changes; });
@@ -81,7 +82,7 @@ TEST_CASE(
 
 // Two lookups under two locks could find nothing the second time, or the slot of another
 // configuration.
-TEST_CASE("both parts of a view are from one moment, also during a reload [P-RELOAD-1]",
+TEST_CASE("a view has consistent state and hidden volumes during a reload [P-RELOAD-1]",
           "[server]") {
   ReadModel model{{"vg0"}};
   model.hide("vg0", {"new"});
@@ -166,8 +167,7 @@ TEST_CASE("damaged copies stay known after states from readers that don't verify
 }
 
 TEST_CASE(
-    "a worker's state does not replace its observer's state that the group is unavailable "
-    "[P-STATE-1]",
+    "a worker's state does not override the observer's report of an unavailable group [P-STATE-1]",
     "[server]") {
   ReadModel model{{"vg0"}};
   CHECK(model.check_available("vg0"));

@@ -82,7 +82,7 @@ TEST_CASE("a volume whose class was removed keeps its handle [P-CSI-10]", "[serv
   CHECK(group_of(node.find("v")) == "vg0");
 }
 
-TEST_CASE("a handle that is no name of a volume is refused [P-CSI-10]", "[server]") {
+TEST_CASE("a handle that is not a valid volume name is refused [P-CSI-10]", "[server]") {
   const Node node{{tagged("a")}};
   for (const char* const handle : {"", ".", "..", "-a", "vg0/a", "a b", "../a", "a\n"}) {
     CAPTURE(handle);
@@ -94,7 +94,7 @@ TEST_CASE("a handle that is no name of a volume is refused [P-CSI-10]", "[server
   }
 }
 
-TEST_CASE("a handle of no volume is not found if all groups are known [P-CSI-10]", "[server]") {
+TEST_CASE("an unknown handle is NOT_FOUND if all groups are readable [P-CSI-10]", "[server]") {
   Node node{{tagged("a")}, {tagged("new")}};
   node.read_model.hide("vg1", {"new"});
   // A volume in creation does not exist yet.
@@ -110,7 +110,7 @@ TEST_CASE("a handle of no volume is not found if all groups are known [P-CSI-10]
   CHECK(group_of(node.find("new")) == "vg1");
 }
 
-TEST_CASE("a volume may be in a group that cannot be read [P-CSI-10]", "[server]") {
+TEST_CASE("an unknown handle is UNAVAILABLE while a group is unreadable [P-CSI-10]", "[server]") {
   Node node{{tagged("a")}};
   SECTION("the group does not exist") { node.read_model.apply(missing_state("vg1", 2)); }
   SECTION("the group has not been read") {
@@ -193,7 +193,7 @@ TEST_CASE("a pool or a part of a volume has no handle, whatever its name and tag
   CHECK(found.error().message == std::string{"volume_id: vg0/"} + kUid + " is " + kind);
 }
 
-TEST_CASE("a volume is not whole until its restore is completed [P-CSI-12]", "[server]") {
+TEST_CASE("a volume is incomplete until its restore finishes [P-CSI-12]", "[server]") {
   auto volume = tagged("v");
   CHECK(model::check_restored("volume_id", volume));
   volume.tags.emplace_back("lvmd.v1:restored=monday");

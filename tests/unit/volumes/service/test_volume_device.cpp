@@ -26,7 +26,7 @@ bool is_snapshot(const model::LogicalVolume& volume) { return found_device(volum
 
 }  // namespace
 
-TEST_CASE("a volume that may have another volume's UUID is a snapshot, thin or thick [P-MOUNT-6]",
+TEST_CASE("thin and thick snapshots count as snapshots, cached volumes do not [P-MOUNT-6]",
           "[server]") {
   auto thin = sample_volume("v", model::LvRole::kThin, "pool0");
   CHECK_FALSE(is_snapshot(thin));

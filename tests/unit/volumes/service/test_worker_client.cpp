@@ -93,7 +93,7 @@ TEST_CASE("the state of a reply is in the model before the call is answered [P-R
   CHECK((*rig.model.group("vg0"))->physical_volumes[0].free.value == 42);
 }
 
-TEST_CASE("only the changes of other volumes pass a postponed change [P-RUN-1]", "[server]") {
+TEST_CASE("a postponed change blocks only changes of the same volumes [P-RUN-1]", "[server]") {
   ClientRig rig;
   rig.attach();
   internal::WorkerRequest request;

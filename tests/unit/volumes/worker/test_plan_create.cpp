@@ -56,8 +56,8 @@ TEST_CASE("a thick volume is rounded up to extents and tagged [P-CREATE-1, P-SIZ
 }
 
 TEST_CASE(
-    "a volume is created with its marks, which are not compared [P-TAG-8, P-OWNER-2, P-XFER-25, "
-    "P-IDEM-3]",
+    "a volume is created with its mutable tags, which are not compared [P-TAG-8, P-OWNER-2, "
+    "P-XFER-25, P-IDEM-3]",
     "[worker]") {
   auto request = request_for("ssd", 2 * kExtent);
   request.mutable_tags = {"lvmd.v1:owner=kube/1", "lvmd.v1:restore=tuesday"};
@@ -138,7 +138,7 @@ TEST_CASE("the available space can be used to the last extent, and no more [P-CR
         (std::string_view{row.device_class} == "thin"));
 }
 
-TEST_CASE("LVM decides above the available space, and the spare stays free [P-CREATE-5]",
+TEST_CASE("a size above the guaranteed space is left to LVM, but cannot use the spare [P-CREATE-5]",
           "[worker]") {
   auto group = sample_group();
   group.allocation_policy = "contiguous";
@@ -149,7 +149,7 @@ TEST_CASE("LVM decides above the available space, and the spare stays free [P-CR
   CHECK_FALSE(plan(request_for("spared", 11 * kExtent), group));
 }
 
-TEST_CASE("a plan for a layout that lvmd does not compute has the smallest command [P-CREATE-6]",
+TEST_CASE("a plan for an unknown layout includes a dry run with one extent [P-CREATE-6]",
           "[worker]") {
   const auto planned = plan(request_for("optioned", 50 * kExtent));
   REQUIRE(planned);
@@ -186,7 +186,7 @@ TEST_CASE(
   CHECK(planned->commands.empty());
 }
 
-TEST_CASE("no volume is created in a group that misses a PV [P-STATE-5]", "[worker]") {
+TEST_CASE("no volume is created in a group with a missing PV [P-STATE-5]", "[worker]") {
   auto group = sample_group();
   group.physical_volumes[1].missing = true;
   const auto refused = plan(request_for(GENERATE("ssd", "thin"), kExtent), group);

@@ -95,7 +95,8 @@ TEST_CASE(
   CHECK(plan("clone", "thin", group));
 }
 
-TEST_CASE("only thin volumes of another pool need their thin origin [P-REMOVE-4]", "[worker]") {
+TEST_CASE("only a thin volume in another pool blocks the removal of its thin origin [P-REMOVE-4]",
+          "[worker]") {
   auto snapshot = volume("snapshot", model::LvRole::kThin, 4);
   snapshot.origin = "thin1";
   auto elsewhere = snapshot;
@@ -105,8 +106,10 @@ TEST_CASE("only thin volumes of another pool need their thin origin [P-REMOVE-4]
   CHECK_FALSE(plan("thin1", "thin", with(sample_group(), elsewhere)));
 }
 
-TEST_CASE("a volume is renamed for its erasure if that reaches all data [P-ERASE-1, P-ERASE-5]",
-          "[worker]") {
+TEST_CASE(
+    "removal renames a volume for erasure only if all its data can be erased [P-ERASE-1, "
+    "P-ERASE-5]",
+    "[worker]") {
   auto classes = classes_of_vg0();
   for (auto& device_class : classes.device_classes) device_class.erase = model::Erase::kZero;
   auto state = sample_group();
@@ -133,7 +136,7 @@ TEST_CASE("a volume is renamed for its erasure if that reaches all data [P-ERASE
   CHECK(last_command("plain", "ssd").starts_with("lvremove "));
 }
 
-TEST_CASE("the extents of a removed volume follow from two states [P-ERASE-5]", "[worker]") {
+TEST_CASE("freed extents are computed from the states before and after [P-ERASE-5]", "[worker]") {
   namespace w = lvmd::volumes::worker;
   auto state = sample_group();
   auto& pv = state.physical_volumes[1];

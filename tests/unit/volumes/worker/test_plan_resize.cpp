@@ -50,7 +50,7 @@ TEST_CASE("growing a volume that is not in the class is NOT_FOUND [P-RESIZE-1]",
   CHECK(refused.error().code == Code::kNotFound);
 }
 
-TEST_CASE("growth is computed with the layout of the volume, not of the class [P-RESIZE-3]",
+TEST_CASE("expansion is computed with the layout of the volume, not of the class [P-RESIZE-3]",
           "[worker]") {
   auto raid = volume("raid", model::LvRole::kPlain, 4);
   raid.segment_type = "raid1";

@@ -37,7 +37,7 @@ auto tags_plan(Tags present, Tags add, Tags remove, bool only_if_blank = false) 
 
 }  // namespace
 
-TEST_CASE("one command sets and clears marks [P-TAG-6]", "[worker]") {
+TEST_CASE("one command adds and deletes mutable tags [P-TAG-6]", "[worker]") {
   CHECK(lines(*tags_plan({}, {kBegun}, {})) ==
         Tags{"lvchange --addtag=lvmd.v1:restore=tuesday vg0/plain"});
   CHECK(lines(*tags_plan({kBegun}, {kCompleted}, {kBegun})) ==
@@ -46,7 +46,7 @@ TEST_CASE("one command sets and clears marks [P-TAG-6]", "[worker]") {
   CHECK(tags_plan({}, {kBegun}, {})->single_commit);
 }
 
-TEST_CASE("marks that already are as requested need no command [P-TAG-6]", "[worker]") {
+TEST_CASE("tags that already match the request need no command [P-TAG-6]", "[worker]") {
   CHECK(lines(*tags_plan({kBegun}, {kBegun}, {})).empty());
   CHECK(lines(*tags_plan({}, {}, {kBegun})).empty());
   CHECK(lines(*tags_plan({kCompleted}, {kCompleted}, {kBegun})).empty());
@@ -54,14 +54,14 @@ TEST_CASE("marks that already are as requested need no command [P-TAG-6]", "[wor
         Tags{"lvchange --addtag=lvmd.v1:restored=tuesday vg0/plain"});
 }
 
-TEST_CASE("the volume is checked to be blank only if a mark is added [P-XFER-21]", "[worker]") {
+TEST_CASE("the volume is checked to be blank only if a tag is added [P-XFER-21]", "[worker]") {
   CHECK(tags_plan({}, {kBegun}, {}, true)->only_if_blank);
   CHECK_FALSE(tags_plan({}, {kBegun}, {})->only_if_blank);
   CHECK_FALSE(tags_plan({kBegun}, {kBegun}, {}, true)->only_if_blank);
   CHECK_FALSE(tags_plan({kBegun}, {}, {kBegun}, true)->only_if_blank);
 }
 
-TEST_CASE("a key has at most one value [P-TAG-6]", "[worker]") {
+TEST_CASE("a tag key has at most one value [P-TAG-6]", "[worker]") {
   const auto refused = tags_plan({"lvmd.v1:restore=monday"}, {kBegun}, {});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kFailedPrecondition);
@@ -76,7 +76,7 @@ TEST_CASE("a key has at most one value [P-TAG-6]", "[worker]") {
   CHECK(tags_plan({"lvmd.v1:restored=monday"}, {kBegun}, {}));
 }
 
-TEST_CASE("the mark of a key is replaced, whatever its value [P-OWNER-1]", "[worker]") {
+TEST_CASE("the tag with a given key is replaced, whatever its value [P-OWNER-1]", "[worker]") {
   const auto replace = [](Tags present, Tags add) {
     return plan_tags(
         group_with(std::move(present)), classes_of_vg0(),
@@ -107,7 +107,7 @@ TEST_CASE("creation tags and callers' tags are not changed [P-TAG-6]", "[worker]
   }
 }
 
-TEST_CASE("only a volume of the class can be marked [P-TAG-6]", "[worker]") {
+TEST_CASE("only a volume of the class can be tagged [P-TAG-6]", "[worker]") {
   const auto refusal = [](std::string name, std::string device_class) {
     const auto refused = plan_tags(
         sample_group(), classes_of_vg0(),
@@ -123,7 +123,7 @@ TEST_CASE("only a volume of the class can be marked [P-TAG-6]", "[worker]") {
   CHECK(refusal("plain", "gold") == std::pair{Code::kUnavailable, std::string{"RELOADED"}});
 }
 
-TEST_CASE("a group that misses a PV is not changed [P-STATE-5]", "[worker]") {
+TEST_CASE("a group with a missing PV is not changed [P-STATE-5]", "[worker]") {
   auto group = group_with({kBegun});
   group.physical_volumes.back().missing = true;
   const auto with_tags = [&group](const Tags& add, const Tags& remove) {
@@ -135,7 +135,8 @@ TEST_CASE("a group that misses a PV is not changed [P-STATE-5]", "[worker]") {
   CHECK(with_tags({kBegun}, {}));
 }
 
-TEST_CASE("a marked volume is identical to its create request [P-IDEM-3, P-TAG-6]", "[worker]") {
+TEST_CASE("a volume with mutable tags still matches its create request [P-IDEM-3, P-TAG-6]",
+          "[worker]") {
   const auto repeated = plan_create(group_with({kBegun}), classes_of_vg0(),
                                     {.name = "plain",
                                      .device_class = "ssd",

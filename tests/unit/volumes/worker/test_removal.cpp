@@ -70,7 +70,8 @@ TEST_CASE("the error names the other volumes that disappeared with a removal [P-
              Catch::Contains("other volumes disappeared while vg0/plain was removed: thin1"));
 }
 
-TEST_CASE("a renamed volume, or a group with another ID, is no loss [P-REMOVE-21]", "[worker]") {
+TEST_CASE("lost_volumes ignores renamed volumes and a group with another ID [P-REMOVE-21]",
+          "[worker]") {
   const auto before = layered_group();
   auto renamed = without(before, {"plain"});
   for (model::LogicalVolume& lv : renamed.logical_volumes)

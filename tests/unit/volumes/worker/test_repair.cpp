@@ -83,7 +83,7 @@ TEST_CASE("a difference that may be intended is logged, not changed [P-REPAIR-2]
   CHECK(found(lv, true) == std::vector<std::string>{"is smaller than at its creation"});
 }
 
-TEST_CASE("a boot mark is valid for its boot and its group [P-REPAIR-1]", "[worker]") {
+TEST_CASE("a boot flag is valid only for its boot ID and its group [P-REPAIR-1]", "[worker]") {
   const fs::path file =
       fs::temp_directory_path() / ("lvmd-boot-mark." + std::to_string(::getpid()));
   const BootFlag mark{file, "boot-1"};

@@ -67,7 +67,7 @@ class UdevBacklogStage {
 
 }  // namespace
 
-TEST_CASE("a number is free when udev has handled the removal of its device [P-CREATE-11]") {
+TEST_CASE("a device number is free once udev has handled the removal [P-CREATE-11]") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   const auto change = stage.send("change", 5);
@@ -82,7 +82,7 @@ TEST_CASE("a number is free when udev has handled the removal of its device [P-C
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
-TEST_CASE("a number that was used twice is free after the second removal [P-CREATE-11]") {
+TEST_CASE("a reused device number is free after the second removal [P-CREATE-11]") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   const auto first = stage.send("remove", 5);
@@ -112,7 +112,7 @@ TEST_CASE("a name is free when udev has handled the removal of its volume [P-CRE
   CHECK_FALSE(backlog.has_pending_removal(volume("data", kSix)));
 }
 
-TEST_CASE("events before the start and lost events are handled when udev is idle [P-CREATE-11]") {
+TEST_CASE("unseen events count as pending until udev is idle or a timeout [P-CREATE-11]") {
   UdevBacklogStage stage;
   stage.busy = true;
   UdevBacklog backlog = stage.backlog();
@@ -127,7 +127,7 @@ TEST_CASE("events before the start and lost events are handled when udev is idle
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
-TEST_CASE("udevd may not have seen the events directly before a loss [P-CREATE-11]") {
+TEST_CASE("lost events count as pending for the delivery delay [P-CREATE-11]") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   stage.lose();
@@ -146,7 +146,7 @@ TEST_CASE("the number of events has a limit, for a host without udevd") {
 }
 
 // The lost messages can be those of udev about events that were received.
-TEST_CASE("events that came with a loss, or before it, do not stay [P-CREATE-11]") {
+TEST_CASE("the backlog is cleared when events are lost [P-CREATE-11]") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   stage.send("remove", 5);
@@ -162,7 +162,7 @@ TEST_CASE("events that came with a loss, or before it, do not stay [P-CREATE-11]
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
 }
 
-TEST_CASE("an event counts until udev has handled it or a later one of its device") {
+TEST_CASE("an event is pending until udev handles it or a later one of its device") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   CHECK(backlog.size() == 0);
@@ -177,7 +177,7 @@ TEST_CASE("an event counts until udev has handled it or a later one of its devic
   CHECK(backlog.size() == 1);
 }
 
-TEST_CASE("lost events and those before a stop of udevd do not count") {
+TEST_CASE("the backlog drops lost events and those before udevd stopped") {
   UdevBacklogStage stage;
   UdevBacklog backlog = stage.backlog();
   const auto before = stage.send("change", 5);

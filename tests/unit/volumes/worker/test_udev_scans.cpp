@@ -60,7 +60,7 @@ class UdevScansStage {
 
 }  // namespace
 
-TEST_CASE("udev scans a new volume when the worker has rested for a second [P-CREATE-9]") {
+TEST_CASE("udev scans a new volume when the worker has been idle for a second [P-CREATE-9]") {
   UdevScansStage stage;
   UdevScans scans = stage.scans();
   CHECK_FALSE(scans.due());
@@ -77,9 +77,7 @@ TEST_CASE("udev scans a new volume when the worker has rested for a second [P-CR
   CHECK_FALSE(scans.due());
 }
 
-TEST_CASE(
-    "udev scans a new volume after ten seconds, although the worker does not rest "
-    "[P-CREATE-9]") {
+TEST_CASE("udev scans a new volume after ten seconds even if the worker is busy [P-CREATE-9]") {
   UdevScansStage stage;
   UdevScans scans = stage.scans();
   UdevScansStage::add(scans, 1);
@@ -96,7 +94,7 @@ TEST_CASE(
   CHECK(scans.due() == 500ms);
 }
 
-TEST_CASE("udev scans no volume again that it has scanned since [P-CREATE-9]") {
+TEST_CASE("the worker triggers no scan of a volume that udev already scanned [P-CREATE-9]") {
   UdevScansStage stage;
   UdevScans scans = stage.scans();
   UdevScansStage::add(scans, 1);

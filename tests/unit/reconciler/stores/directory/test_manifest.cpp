@@ -80,7 +80,7 @@ TEST_CASE("one wrong document makes its file unusable [R-DOC-2]", "[reconciler][
   CHECK(problem(document("", "  size: 1Gi\n") + "---\nkind: Pod\n").line == 8);
 }
 
-TEST_CASE("names are those of Kubernetes [R-DOC-3]", "[reconciler][directory]") {
+TEST_CASE("names follow the Kubernetes rules [R-DOC-3]", "[reconciler][directory]") {
   const std::string good = GENERATE(as<std::string>{}, "a", "a-b.c-1", "1", std::string(253, 'a'));
   CHECK(is_valid_name({.name = good}));
   const std::string bad =
@@ -135,8 +135,7 @@ TEST_CASE("quoted numbers are strings; unknown fields and status are ignored [R-
   CHECK(manifest.object.status == VolumeStatus{});
 }
 
-TEST_CASE("the annotation requests absent, and no other state [R-DOC-6]",
-          "[reconciler][directory]") {
+TEST_CASE("the annotation lvmd.io/state accepts only absent [R-DOC-6]", "[reconciler][directory]") {
   CHECK(only(document("  annotations: {lvmd.io/state: absent}\n", "  size: 1Gi\n")).absent);
   const std::string other = GENERATE(as<std::string>{}, "Absent", "present", "\"\"", "[absent]");
   const Manifest manifest =

@@ -198,7 +198,7 @@ TEST_CASE("the volume of a stored snapshot is not missing [R-LEDG-2, R-ONLINE-5]
   CHECK_FALSE(claim().has_volume);
 }
 
-TEST_CASE("the copies of a backup are known by document and by record [R-ONLINE-15]",
+TEST_CASE("dependents_of finds a backup's restores in manifests and records [R-ONLINE-15]",
           "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();

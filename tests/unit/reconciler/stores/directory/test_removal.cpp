@@ -12,7 +12,7 @@ const std::string kAbsent = "  annotations: {lvmd.io/state: absent}\n";
 
 }  // namespace
 
-TEST_CASE("a missing manifest removes its volume after the time [R-DEL-2, R-STAT-5]",
+TEST_CASE("a missing manifest removes its volume after the grace period [R-DEL-2, R-STAT-5]",
           "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
@@ -43,7 +43,8 @@ TEST_CASE("the store reports when it has to be polled again", "[reconciler][dire
   CHECK(world.store().next_due() == directory::DirectoryStore::Time::max());
 }
 
-TEST_CASE("the time restarts when the manifest was restored [R-DEL-3]", "[reconciler][directory]") {
+TEST_CASE("the grace period restarts when the manifest is restored [R-DEL-3]",
+          "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
   const LogicalVolume made = world.make("data");
@@ -59,7 +60,7 @@ TEST_CASE("the time restarts when the manifest was restored [R-DEL-3]", "[reconc
   CHECK_FALSE(world.removes("data"));
 }
 
-TEST_CASE("the time restarts with the reconciler [R-DEL-3]", "[reconciler][directory]") {
+TEST_CASE("the grace period restarts with the reconciler [R-DEL-3]", "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
   world.make("data");
@@ -127,7 +128,7 @@ TEST_CASE("record and status are removed after the volume [R-DEL-7]", "[reconcil
   CHECK_FALSE(world.has_state("data.status.yaml"));
 }
 
-TEST_CASE("absent removes the volume at once and is reported while it stays [R-DEL-1]",
+TEST_CASE("the state absent removes the volume at once, and the status reports it [R-DEL-1]",
           "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
@@ -282,7 +283,7 @@ TEST_CASE(
   CHECK(world.removes("b"));
 }
 
-TEST_CASE("requested removals do not make a directory suddenly empty [R-DIR-6]",
+TEST_CASE("requested removals do not trigger the empty-directory safeguard [R-DIR-6]",
           "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();

@@ -60,7 +60,7 @@ TEST_CASE("record files are named by group and name [R-REC-1]", "[reconciler][di
   CHECK_FALSE(key_of_record_file(other));
 }
 
-TEST_CASE("status files are named by name, with the older group in front [R-STAT-1]",
+TEST_CASE("status files have the object's name, prefixed for the legacy group [R-STAT-1]",
           "[reconciler][directory]") {
   CHECK(status_file_name({.name = "data"}) == "data.status.yaml");
   CHECK(status_file_name(kKey) == "topolvm.cybozu.com.data.status.yaml");

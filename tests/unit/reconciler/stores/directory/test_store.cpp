@@ -108,7 +108,7 @@ TEST_CASE(
   CHECK_FALSE(object.removal_wanted);
 }
 
-TEST_CASE("the class is fixed with the record [R-DOC-7]", "[reconciler][directory]") {
+TEST_CASE("the device class is immutable once recorded [R-DOC-7]", "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
   world.make("data");
@@ -148,7 +148,7 @@ TEST_CASE("the record keeps the encryption of a volume [R-ATTR-1]", "[reconciler
   CHECK_FALSE(world.get("data").defect);
 }
 
-TEST_CASE("the default class is fixed by its name [R-DOC-7, R-CREATE-8]",
+TEST_CASE("a manifest without a class keeps the recorded class [R-DOC-7, R-CREATE-8]",
           "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
@@ -161,7 +161,8 @@ TEST_CASE("the default class is fixed by its name [R-DOC-7, R-CREATE-8]",
   CHECK(world.get("data").spec.device_class == "ssd");
 }
 
-TEST_CASE("an owner is a state directory's, and a node's [R-REC-7]", "[reconciler][directory]") {
+TEST_CASE("the owner ID is specific to the state directory and the node [R-REC-7]",
+          "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
   const std::string owner = world.store().owner();
@@ -202,7 +203,7 @@ TEST_CASE("with an unusable record, nothing is changed [R-REC-5]", "[reconciler]
   CHECK(world.state_text("topolvm.io_data.record.yaml") == "group: topolvm.io\n");
 }
 
-TEST_CASE("one state directory, one reconciler [R-REC-6]", "[reconciler][directory]") {
+TEST_CASE("two reconcilers cannot share a state directory [R-REC-6]", "[reconciler][directory]") {
   DirectoryWorld world;
   world.restart();
   const auto second = world.open();
@@ -210,7 +211,7 @@ TEST_CASE("one state directory, one reconciler [R-REC-6]", "[reconciler][directo
   CHECK(second.error().message.contains("in use by another"));
 }
 
-TEST_CASE("the state directory can't be the directory [R-DIR-9]", "[reconciler][directory]") {
+TEST_CASE("state and manifest directories must differ [R-DIR-9]", "[reconciler][directory]") {
   DirectoryWorld world;
   std::filesystem::create_symlink(world.directory(), world.state());
   const auto opened = world.open();
@@ -218,7 +219,7 @@ TEST_CASE("the state directory can't be the directory [R-DIR-9]", "[reconciler][
   CHECK(opened.error().message.contains("same directory"));
 }
 
-TEST_CASE("the first start needs the directory [R-DIR-4]", "[reconciler][directory]") {
+TEST_CASE("the first start needs the manifest directory [R-DIR-4]", "[reconciler][directory]") {
   DirectoryWorld world;
   std::filesystem::remove(world.directory());
   const auto opened = world.open();

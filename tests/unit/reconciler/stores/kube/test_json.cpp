@@ -107,7 +107,7 @@ TEST_CASE("a deletion timestamp means removal", "[reconciler][kube]") {
   CHECK(parsed(object).removal_begun);
 }
 
-TEST_CASE("what is no object is refused", "[reconciler][kube]") {
+TEST_CASE("JSON that is not an API object is refused", "[reconciler][kube]") {
   const std::string text = GENERATE(as<std::string>{}, "", "[]", "{", "{}", R"({"metadata":{}})",
                                     R"({"metadata":{"name":"a"}})", R"({"metadata":"a"})");
   CHECK_FALSE(parse_object(Group::kTopolvm, text).has_value());
@@ -238,7 +238,7 @@ TEST_CASE("a message that is not UTF-8 can be written all the same", "[reconcile
   CHECK(json::accept(status_patch(volume, {.code = 13, .message = "\xff\xfe"})));
 }
 
-TEST_CASE("lines are put together from any pieces", "[reconciler][kube]") {
+TEST_CASE("lines are reassembled from arbitrary chunks", "[reconciler][kube]") {
   lvmd::LineSplitter splitter;
   CHECK(splitter.feed("{\"a\"").empty());
   CHECK(splitter.feed(":1}\n\n{\"b\":2}\n{\"c") ==

@@ -51,7 +51,7 @@ const std::string kCluster = "server: \"https://k.example:6443/\", certificate-a
 
 }  // namespace
 
-TEST_CASE("base64 is read as it is written [R-CLI-13]", "[reconciler][kube]") {
+TEST_CASE("decode_base64 accepts only valid base64 [R-CLI-13]", "[reconciler][kube]") {
   const auto [text, bytes] = GENERATE(table<std::string, std::string>(
       {{"", ""}, {"Zg==", "f"}, {"Zm8=", "fo"}, {"Zm9v", "foo"}, {"+/+/", "\xfb\xff\xbf"}}));
   CHECK(decode_base64(text) == bytes);

@@ -72,7 +72,7 @@ TEST_CASE("a snapshot's content is found by its name [R-ONLINE-1]", "[reconciler
   CHECK_FALSE(class_name_of("<html>").has_value());
 }
 
-TEST_CASE("a class tells mode and storage, under the prefix of either group [R-ONLINE-1]",
+TEST_CASE("a snapshot class sets mode and storage with either API group's prefix [R-ONLINE-1]",
           "[reconciler][kube]") {
   const char* const text = R"({"parameters": {"topolvm.io/snapshotMode": "online",
     "topolvm.io/snapshotStorageName": "minio", "topolvm.io/snapshotStorageNamespace": "backups"}})";
@@ -92,7 +92,7 @@ TEST_CASE("the namespace is never taken for the name of the backup location",
   CHECK(found->storage.name.empty());
 }
 
-TEST_CASE("a PersistentVolume tells its claim [R-ONLINE-9]", "[reconciler][kube]") {
+TEST_CASE("the claim is read from a PersistentVolume [R-ONLINE-9]", "[reconciler][kube]") {
   CHECK(
       parse_persistent_volume(R"({"spec": {"claimRef": {"namespace": "shop", "name": "data"}}})") ==
       PersistentVolume{.claim_namespace = "shop", .claim_name = "data"});
@@ -224,7 +224,7 @@ TEST_CASE("a status.snapshot that is not understood belongs to another operator 
   CHECK_FALSE(json::parse(status_patch(volume, volume.status))["status"].contains("snapshot"));
 }
 
-TEST_CASE("the decision is in the patch that adds the finalizer [R-ONLINE-2, R-CREATE-1]",
+TEST_CASE("the finalizer patch also sets the restore-from annotation [R-ONLINE-2, R-CREATE-1]",
           "[reconciler][kube]") {
   LogicalVolume volume;
   volume.resource_version = "42";
@@ -242,7 +242,7 @@ TEST_CASE("the decision is in the patch that adds the finalizer [R-ONLINE-2, R-C
   CHECK(read->restore_from == "uid-s");
 }
 
-TEST_CASE("a status without snapshot keeps another operator's", "[reconciler][kube]") {
+TEST_CASE("a status patch omits status.snapshot unless it is set", "[reconciler][kube]") {
   const LogicalVolume volume;
   VolumeStatus status;
   CHECK_FALSE(json::parse(status_patch(volume, status))["status"].contains("snapshot"));
