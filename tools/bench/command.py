@@ -6,7 +6,6 @@ from __future__ import annotations
 import argparse
 import importlib
 import textwrap
-from dataclasses import replace
 from pathlib import Path
 
 from tools.testbed import packages, process
@@ -32,7 +31,6 @@ _REPORT_TEXT = "no measurement: judges and draws the stored numbers"
 # TopoLVM's lvmd is measured in two halves.
 _FEWEST_CALLS = 2
 _CALLS, _PODS, _TURNS = 12, 10, 2
-_FEWEST_AGAINST = 40
 # More volumes do not fit on the VM's disk.
 _FEWEST_VOLUMES, _MOST_VOLUMES = 12, 1100
 _FEWEST_OWN = 10
@@ -60,10 +58,6 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         help=f"the number of calls of each kind (default: {_CALLS}); for csi, "
                         f"of pods (default: {_PODS}); for transfer, of transfers of each kind "
                         f"(default: {_TURNS})")
-    parser.add_argument("--against", metavar="COMMIT",
-                        help="for peer: compare with an older commit of this repository instead of "
-                        "TopoLVM's lvmd; exit code 1 if a call is slower by more than 5 %% beyond the "
-                        f"noise. At least {_FEWEST_AGAINST} calls, the first number of --volumes")
     parser.add_argument("--volumes", type=_volumes, nargs="+", metavar="N",
                         help="the number of volumes in the group; several numbers are measured one "
                         "after another (default: 12 1010); for cluster, one number for each of "
@@ -93,8 +87,6 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         return _report(progress, arguments.directory or output, arguments.write)
     if arguments.write or arguments.directory:
         raise DevError(f"bench: --write and --from are options of {_REPORT}")
-    if arguments.against and arguments.name != "peer":
-        raise DevError("bench: --against is an option of peer")
     volumes, clusters = _sizes(arguments)
     process.end_normally_on_sigterm()
     groups = {_ALL: ("vm", "bench"), "cluster": ("bench",),
@@ -106,10 +98,6 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         calls=arguments.calls or _CALLS, volumes=volumes, clusters=clusters,
         activate=arguments.activate, pods=arguments.calls or _PODS, own=arguments.own,
         foreign=arguments.foreign, turns=arguments.calls or _TURNS, megabytes=arguments.megabytes)
-    if arguments.against:
-        against = importlib.import_module("tools.bench.against")
-        options = replace(options, calls=max(options.calls, _FEWEST_AGAINST))
-        return int(against.run(progress, output, options, arguments.against))
     done = int(bench.run(progress, output, options))
     if done != 0 or arguments.name != _ALL:
         return done
