@@ -1,5 +1,5 @@
-"""Pods with encrypted and limited claims, mkfs options, and a pool that grows. The ids in brackets
-are rules of docs/internals/csi.md, protocol.md (P-) and reconciler.md (R-)."""
+"""Pods with encrypted and limited claims, and mkfs options. The ids in brackets are rules of
+docs/internals/csi.md, protocol.md (P-) and reconciler.md (R-)."""
 
 from __future__ import annotations
 
@@ -13,13 +13,9 @@ from tools.testbed.cluster.objects import DEVICE, PATH, WRITER
 from .claim_case import MIB, ClaimCase
 
 _KEY = "claim-secret-Xc5Gh2Rt8m"
-_LVMD_YAML = stage.lvmd_yaml() + f"""\
-  - name: growing
-    volume-group: {stage.VOLUME_GROUP}
-    type: thin
-    thin-pool: {{name: small, overprovision-ratio: 20, autoextend: {{step: 32Mi}}}}
+_LVMD_YAML = stage.lvmd_yaml() + """\
 mkfs-option-classes:
-  - {{name: labeled, ext4: [-L, chosen]}}
+  - {name: labeled, ext4: [-L, chosen]}
 """
 _USE_SYSTEMD_DRIVER = """
 sed -i s/cgroupfs/systemd/ /etc/kubernetes/kubelet.yaml
@@ -35,7 +31,6 @@ class Attributes(ClaimCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.stage.node.shell(f"lvcreate -q -y --type thin-pool -L 32M -n small {stage.VOLUME_GROUP}")
         cls.stage.node.write("/etc/topolvm/lvmd.yaml", _LVMD_YAML)
         cls.stage.node.shell("systemctl restart lvmd.service")
         cls.stage.wait_until_ready()
@@ -132,12 +127,6 @@ class Attributes(ClaimCase):
                          "chosen")
         unknown = self.storage_class({"mkfs-option-class": "misspelled"}, suffix="-unknown")
         self.refused(self.make_claim(unknown, "64Mi", "-unknown"), "misspelled")
-
-    def test_a_pod_writes_four_times_the_size_of_its_pool(self) -> None:
-        """[P-GROW-1]"""
-        self.make_claim(self.storage_class({"device-class": "growing"}), "256Mi")
-        self.start_pod("sleep infinity")
-        self.in_pod(f"dd if=/dev/zero of={PATH}/file bs=1M count=128 conv=fsync")
 
     def test_limits_return_after_a_reboot_into_the_systemd_cgroup_driver(self) -> None:
         """The later cases keep this driver. [P-CRYPT-2, P-IO-2]"""

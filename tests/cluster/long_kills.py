@@ -1,4 +1,4 @@
-"""As test_kills.py, at every step of every call. The ids in brackets are rules of
+"""As test_kills.py, at other steps of the calls. The ids in brackets are rules of
 docs/internals/protocol.md (P-) and docs/internals/csi.md."""
 
 from __future__ import annotations
@@ -11,9 +11,9 @@ from tools.testbed.cluster.stage import VOLUME_GROUP
 
 from .kill_case import KillCase
 
-_CHANGE = ("worker.begun", "worker.ran", "worker.finished", "worker.replied", "server.replied")
-_MOUNT = ("mounter.begun", "mounter.folder", "mounter.mounted")
-_CONTENT = ("mounter.blank", "mounter.made")
+# Before and after the change. tests/system/test_interruptions.cpp has the steps in between.
+_CHANGE = ("worker.begun", "server.replied")
+_MOUNT = ("mounter.folder", "mounter.mounted")
 
 
 class Changes(KillCase):
@@ -77,12 +77,11 @@ class Mounts(KillCase):
     """[P-MOUNT-12, P-CSI-34, P-CSI-38, P-CSI-41]"""
 
     def test_a_volume_is_staged_and_published_once(self) -> None:
-        for place in (*_CONTENT, *_MOUNT):
+        for place in ("mounter.blank", *_MOUNT):
             with self.subTest(place):
                 self.start_with_kill(place, "NodeStageVolume")
-        for place in _MOUNT:
-            with self.subTest(f"{place} of the publication"):
-                self.start_with_kill(place, "NodePublishVolume", after="NodeStageVolume")
+        with self.subTest("the publication"):
+            self.start_with_kill("mounter.folder", "NodePublishVolume", after="NodeStageVolume")
 
     def start_with_kill(self, place: str, method: str, after: str = "") -> None:
         suffix = f"-{method.removeprefix('Node')[:1]}-{place.replace('.', '-')}".lower()

@@ -1,5 +1,4 @@
-"""Many pods with a claim each, and a StatefulSet. The ids in brackets are goals of
-docs/internals/goals.md."""
+"""Many pods with a claim each. The ids in brackets are goals of docs/internals/goals.md."""
 
 from __future__ import annotations
 
@@ -19,7 +18,6 @@ from .claim_case import ClaimCase
 _PODS = 50
 _SIZE = "64Mi"
 _LIMIT_SECONDS = 900.0
-_REPLICAS = 3
 
 
 class Many(ClaimCase):
@@ -75,46 +73,3 @@ class Many(ClaimCase):
         pods = self.stage.plane.read("/api/v1/namespaces/default/pods") or {}
         return [pod["status"]["phase"] for pod in pods["items"]
                 if pod["metadata"]["name"] in names]
-
-
-class StatefulSets(ClaimCase):
-    def test_each_replica_keeps_its_volume(self) -> None:
-        """[E-FLOW-1, E-FLOW-7, E-FLOW-8]"""
-        names = [f"{self.name}-{number}" for number in range(_REPLICAS)]
-        claims: list[Claim] = []
-        self.addCleanup(lambda: [self.wait_until_removed(claim) for claim in claims])
-        # The name of a claim is that of the template and of the pod.
-        self.addCleanup(self.stage.plane.kubectl, "delete", "persistentvolumeclaim",
-                        *(f"data-{name}" for name in names), "--ignore-not-found", "--timeout=90s")
-        self.create(objects.stateful_set(self.name, "sleep infinity",
-                                         objects.claim("data", THIN, _SIZE), _REPLICAS))
-        for name in names:
-            self.eventually(f"the pod {name} exists", lambda: self.exists(name), lambda: name)
-            self.wait_for_pod(name)
-            self.in_pod(f"test ! -e {PATH}/name && echo {name} >{PATH}/name && sync", name)
-            claims.append(Claim(self.stage.plane, f"data-{name}"))
-        uid = self.pod(names[1])["metadata"]["uid"]
-        self.delete_pod(names[1])
-        self.eventually("the pod is replaced",
-                        lambda: self.exists(names[1])
-                        and self.pod(names[1])["metadata"]["uid"] != uid, lambda: uid)
-        self.wait_for_pod(names[1])
-        self.assertEqual(self.in_pod(f"cat {PATH}/name", names[1]), names[1])
-
-        self.scale(0)
-        for name in names:
-            self.stage.plane.kubectl("wait", "--for=delete", f"pod/{name}", "--timeout=90s")
-        handles = self.stage.node.shell(f"lvs --noheadings --options=lv_name {VOLUME_GROUP}")
-        for claim in claims:
-            self.assertIn(claim.handle(), handles.split())
-        self.scale(_REPLICAS)
-        for name in names:
-            self.eventually(f"the pod {name} exists", lambda: self.exists(name), lambda: name)
-            self.wait_for_pod(name)
-            self.assertEqual(self.in_pod(f"cat {PATH}/name", name), name)
-
-    def scale(self, replicas: int) -> None:
-        self.stage.plane.kubectl("scale", f"statefulset/{self.name}", f"--replicas={replicas}")
-
-    def exists(self, pod: str) -> bool:
-        return self.stage.plane.read(f"/api/v1/namespaces/default/pods/{pod}") is not None

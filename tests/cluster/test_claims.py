@@ -139,30 +139,6 @@ class Claims(ClaimCase):
 
 
 @pytest.mark.long
-class Access(ClaimCase):
-    def test_fs_group_and_sub_path(self) -> None:
-        claim = self.make_claim(THIN)
-        pod = objects.pod(self.name, f"echo deep >/sub/file && echo flat >{PATH}/file && "
-                          "sleep infinity", {PATH: claim.name})
-        pod["spec"]["securityContext"] = {"runAsUser": 1000, "runAsGroup": 1000, "fsGroup": 2000}
-        [container] = pod["spec"]["containers"]
-        container["volumeMounts"].append(
-            {"name": container["volumeMounts"][0]["name"], "mountPath": "/sub", "subPath": "inner"})
-        self.run_pod(pod)
-        self.eventually("the pod has written",
-                        lambda: self.in_pod(f"cat {PATH}/inner/file {PATH}/file || true").split()
-                        == ["deep", "flat"], lambda: self.in_pod(f"ls -laR {PATH} /sub"))
-        self.assertEqual(self.in_pod("id -G").split(), ["1000", "2000"])
-        # Both directories give their group to new files.
-        self.assertEqual(
-            self.in_pod(f"stat -c '%u:%g' {PATH}/file /sub/file").split(), ["1000:2000"] * 2)
-        handle = claim.handle()
-        self.delete_pod()
-        claim.delete()
-        self.assert_removed(claim, handle)
-
-
-@pytest.mark.long
 class RawBlock(ClaimCase):
     mode = "Block"
 

@@ -1,5 +1,5 @@
 """In each call that changes a volume or its mounts, the process that carries it out is killed. The
-next attempt of kubelet, of a sidecar or of lvmd-reconciler completes it. All steps of all calls:
+next attempt of kubelet, of a sidecar or of lvmd-reconciler completes it. Other steps:
 long_kills.py. The ids in brackets are rules of docs/internals/protocol.md (P-) and
 docs/internals/csi.md."""
 

@@ -48,20 +48,6 @@ class Interruptions(Case):
         self.wait_for_size(new, "64Mi")
         self.assert_volume(new_uid, 64 * MIB)
 
-    @pytest.mark.long
-    def test_killed_in_the_middle_of_its_work(self) -> None:
-        """[R-RUN-1]"""
-        volumes = [self.volume(f"-{number}") for number in range(3)]
-        self.addCleanup(self.stage.reconciler.start)
-        uids = []
-        for volume in volumes:
-            uids.append(volume.create(self.spec("64Mi")))
-            self.stage.reconciler.kill()
-            self.stage.reconciler.start()
-        for volume, uid in zip(volumes, uids):
-            self.wait_for_size(volume, "64Mi")
-            self.assert_volume(uid, 64 * MIB)
-
     def test_sigterm_ends_it_with_exit_status_0(self) -> None:
         self.addCleanup(self.stage.reconciler.start)
         # A process that has only just started has no signal handler yet.

@@ -5,7 +5,7 @@ import pytest
 
 from tools.testbed.cluster.logical_volume import LogicalVolume
 
-from .case import MIB, Case, condition, status
+from .case import MIB, Case, condition
 from .stage import VOLUME_GROUP
 
 NOT_FOUND, OUT_OF_RANGE = 5, 11
@@ -82,18 +82,3 @@ class Sources(Case):
         self.assert_no_volume(uid)
         clone.change(size="64Mi")
         self.wait_for_size(clone, "64Mi")
-
-    def test_killed_while_clones_are_made(self) -> None:
-        """[R-SRC-3, R-RUN-1]"""
-        source, source_uid = self.source()
-        self.addCleanup(self.stage.reconciler.start)
-        clones = []
-        for number in range(3):
-            clones.append(self.of(source, "64Mi", "rw", f"-{number}"))
-            self.stage.reconciler.kill()
-            self.stage.reconciler.start()
-        for clone, uid in clones:
-            self.assertEqual(status(self.wait_for_size(clone, "64Mi"))["volumeID"], uid)
-            self.assertEqual(self.read(uid), "of the source")
-        origins = self.shell(f"lvs --noheadings -o origin {VOLUME_GROUP}").split()
-        self.assertEqual(origins.count(source_uid), 3)

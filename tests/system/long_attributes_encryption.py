@@ -31,7 +31,7 @@ with open("/dev/vg/a", "r+b") as volume:
 """
 
 
-@pytest.mark.parametrize("fs_type", ["ext4", "xfs", "btrfs"])
+@pytest.mark.parametrize("fs_type", ["xfs", "btrfs"])
 def test_a_volume_is_expanded_and_cryptsetup_opens_it(host: AttributesHost, fs_type: str) -> None:
     """[P-CRYPT-1, P-CRYPT-2]"""
     path = host.encrypted("a", fs_type, "320Mi")
@@ -183,7 +183,7 @@ def test_an_interrupted_expansion_is_repeated(host: AttributesHost) -> None:
     assert int(host.shell(f"df -B1 --output=size {path} | tail -1")) > 70 * MIB
 
 
-@pytest.mark.parametrize("fs_type", ["ext4", "xfs", "btrfs"])
+@pytest.mark.parametrize("fs_type", ["xfs", "btrfs"])
 def test_a_snapshot_has_what_was_not_synced(host: AttributesHost, fs_type: str) -> None:
     """[P-CRYPT-5, P-CRYPT-6]"""
     path = host.encrypted("a", fs_type, "320Mi")

@@ -3,7 +3,6 @@ new or copied [P-CRYPT-8]. The ids in brackets are rules of docs/internals/proto
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Iterator
 
 import pytest
@@ -16,7 +15,9 @@ from .claim import Claim
 from .csi_node import ok
 from .lvmctl_host import MIB
 
-_KINDS = list(itertools.product(("plain", "encrypted"), ("ext4", "block"), ("new", "copied")))
+# Each pair of properties occurs once.
+_KINDS = [("plain", "ext4", "new"), ("plain", "block", "copied"),
+          ("encrypted", "ext4", "copied"), ("encrypted", "block", "new")]
 
 
 def write(claim: Claim) -> str:
@@ -49,10 +50,8 @@ def remove(claim: Claim) -> None:
     claim.host.ctl(f"remove {claim.name} --yes --force")
 
 
-@pytest.fixture(scope="module", params=_KINDS, ids="-".join)
-def claim(shared: AttributesHost, request: pytest.FixtureRequest) -> Iterator[Claim]:
-    """Published for writing, before and after each case. A copy is larger than its source."""
-    encryption, fs_type, origin = request.param
+def published(shared: AttributesHost, encryption: str, fs_type: str, origin: str) -> Claim:
+    """Checks that a copy has the data of its source, and is larger."""
     volume = Claim(shared, encryption == "encrypted", fs_type).create()
     ok(volume.stage())
     ok(volume.publish())
@@ -65,6 +64,13 @@ def claim(shared: AttributesHost, request: pytest.FixtureRequest) -> Iterator[Cl
         assert size_of(volume) == 48 * MIB and total_of(volume) > total_of(source)
         remove(source)
     assert read(volume) == written
+    return volume
+
+
+@pytest.fixture(scope="module", params=_KINDS, ids="-".join)
+def claim(shared: AttributesHost, request: pytest.FixtureRequest) -> Iterator[Claim]:
+    """Published for writing, before and after each case."""
+    volume = published(shared, *request.param)
     yield volume
     remove(volume)
 
@@ -184,6 +190,12 @@ def test_limits_that_are_not_in_force_and_file_system_errors_are_reported(claim:
         assert_problems(claim, *errors, "IoLimitsNotEnforced")
     finally:
         claim.host.shell("systemctl start limited.slice")
+
+
+@pytest.mark.parametrize(("encryption", "fs_type"), [("plain", "ext4"), ("encrypted", "block")])
+def test_a_larger_copy_is_published(shared: AttributesHost, encryption: str, fs_type: str) -> None:
+    """The fixture `claim` copies the other two kinds."""
+    remove(published(shared, encryption, fs_type, "copied"))
 
 
 @pytest.mark.parametrize("encrypted", [False, True])

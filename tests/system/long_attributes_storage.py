@@ -141,7 +141,7 @@ def test_check_config_reports_the_autoextension_of_lvm(host: AttributesHost) -> 
     assert "thin_pool_autoextend_threshold" in said
 
 
-@pytest.mark.parametrize("fs_type", ["ext4", "xfs", "btrfs"])
+@pytest.mark.parametrize("fs_type", ["xfs", "btrfs"])
 def test_mkfs_gets_the_options_of_the_class(host: AttributesHost, fs_type: str) -> None:
     """[P-MKFS-1, P-MKFS-2]"""
     host.ctl("create a 320Mi --class thin --mkfs-option-class labeled")

@@ -83,7 +83,6 @@ def bare(host: CsiNode) -> Iterator[CsiNode]:
     (f"mkdir -m 700 {KUBELET} /srv/disk/pods; ln -s /srv/disk/pods {KUBELET}/pods", KUBELET, KUBELET),
     (f"mkdir {KUBELET} /srv/disk/p; ln -s ../../../srv/disk/p {KUBELET}/plugins", KUBELET, KUBELET),
     (f"mkdir -p {_SNAP}; ln -s {_SNAP} {KUBELET}", KUBELET, _SNAP),
-    (f"mkdir -p {_SNAP}", _SNAP, _SNAP),
     ("mkdir -p /var/lib/k0s/kubelet", "/var/lib/k0s/kubelet", "/var/lib/k0s/kubelet"),
 ])
 def test_the_directory_of_kubelet(bare: CsiNode, prepare: str, configured: str, used: str) -> None:

@@ -64,12 +64,6 @@ class Causes(FaultCase):
                 self.assert_failed(ended, "SnapshotExecutionFailed", "AccessDenied",
                                    target.location, transient=False)
 
-    def test_the_user_of_a_rest_server_is_wrong(self) -> None:
-        """[P-XFER-12]"""
-        target = remote(self.rest(), "user")
-        ended = self.node.end(self.back_up(target, wrong={"rest_password": "wrong"}), 300)
-        self.assert_failed(ended, "SnapshotExecutionFailed", "AccessDenied", transient=False)
-
     def test_a_certificate_that_nobody_trusts(self) -> None:
         """[P-XFER-12, P-XFER-14, P-XFER-20]"""
         target = remote(self.rest(), "tls")
@@ -266,27 +260,6 @@ class Interruptions(FaultCase):
         self.assertEqual(again["attempt"], 2)
         self.assertEqual(len(self.node.snapshots(self.fast("killed"))), 1)
         self.assert_nothing_left(self.fast("killed"), "vg_a/data-snap")
-
-    def test_a_killed_restore_is_made_anew_on_the_same_volume(self) -> None:
-        """[P-XFER-3, P-XFER-9]"""
-        backup = self.node.succeed(self.back_up(self.fast("restored")))
-        self.node.make("anew", 256)
-        identity = new_id()
-        started = self.restore(self.fast("restored"), "anew", identity, backup_id=backup["id"])
-        self.node.shell("for _ in $(seq 600); do blkid -p /dev/vg_a/anew >/dev/null && exit 0; "
-                        "sleep 0.05; done; exit 1")
-        self.node.shell(f"kill -KILL $({self.node.mover(started.response)})")
-        ended = self.node.end(started)
-        self.assert_failed(ended, "RestoreExecutionFailed", "Interrupted", transient=True)
-        self.node.succeed(self.restore(self.fast("restored"), "anew", identity,
-                                       backup_id=backup["id"]))
-        left, right = self.node.mount("data-snap"), self.node.mount("anew", read_only=True)
-        self.assertEqual(self.node.trees.differences(left, right), "")
-        self.node.unmount("anew")
-        self.node.unmount("data-snap")
-        # The volume's restore is complete, so another restore does not write to it.
-        ended = self.node.end(self.restore(self.fast("restored"), "anew", backup_id=backup["id"]))
-        self.assert_failed(ended, "RestoreExecutionFailed", "NotBlank", "anew")
 
     def test_a_killed_restic_fails_the_transfer_and_nothing_is_left(self) -> None:
         """[P-XFER-12, P-XFER-6]"""

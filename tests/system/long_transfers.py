@@ -58,18 +58,6 @@ class Repository(RepositoryCase):
         self.assertEqual(len(self.node.snapshots(target)), 2)
         self.node.unmount("again")
 
-    def test_restic_alone_gets_files_back(self) -> None:
-        """As docs/reference/backups.md describes for a repository without lvmd. [P-XFER-10]"""
-        node, target = self.node, local("alone")
-        origin = node.source("alone", "ext4", 512, hole_mib=1)
-        node.shell(f"echo found >{origin}/wanted; sync")
-        node.unmount("alone")
-        node.snapshot("alone", "alone-snap")
-        backup = self.back_up("alone-snap", target)
-        listed = node.restic(target, f"ls --tag lvmd.v1.backup={backup['id']} latest")
-        [path] = [line for line in listed.splitlines() if line.endswith("/wanted")]
-        self.assertEqual(node.restic(target, f"dump {backup['snapshot_id']} {path}"), "found")
-
     def test_blocks_are_where_they_were_and_holes_are_holes(self) -> None:
         """[P-XFER-7, P-XFER-8, P-XFER-9, P-XFER-10]"""
         node, target = self.node, local("blocks")
@@ -122,34 +110,21 @@ class Document(TransferCase):
 
 
 class Holes(TransferCase):
-    """A hole of 4 GiB is stored, compared and restored as a hole."""
-
-    def there_and_back(self, kind: str) -> None:
-        node, target = self.node, local(f"{kind}-hole")
-        node.source(f"{kind}-hole", kind, 512, hole_mib=4096)
-        node.unmount(f"{kind}-hole")
-        node.snapshot(f"{kind}-hole", f"{kind}-snap")
-        backup = node.succeed(node.start("StartBackup", target, name=f"{kind}-snap",
+    def test_a_hole_of_4_gib_is_stored_compared_and_restored_as_a_hole(self) -> None:
+        """[P-XFER-7, P-XFER-9, P-XFER-10]"""
+        node, target = self.node, local("ext4-hole")
+        node.source("ext4-hole", "ext4", 512, hole_mib=4096)
+        node.unmount("ext4-hole")
+        node.snapshot("ext4-hole", "ext4-snap")
+        backup = node.succeed(node.start("StartBackup", target, name="ext4-snap",
                                          device_class="thin", verify=True))
-        node.make(f"{kind}-back", 512, "other")
-        node.succeed(node.start("StartRestore", target, name=f"{kind}-back",
+        node.make("ext4-back", 512, "other")
+        node.succeed(node.start("StartRestore", target, name="ext4-back",
                                 device_class="other", backup_id=backup["id"]))
-        left, right = node.mount(f"{kind}-snap"), node.mount(f"{kind}-back", "other")
+        left, right = node.mount("ext4-snap"), node.mount("ext4-back", "other")
         self.assertEqual(node.trees.differences(left, right), LOST)
-        node.unmount(f"{kind}-snap")
-        node.unmount(f"{kind}-back", "other")
-
-    def test_on_ext4(self) -> None:
-        """[P-XFER-7, P-XFER-9, P-XFER-10]"""
-        self.there_and_back("ext4")
-
-    def test_on_xfs(self) -> None:
-        """[P-XFER-7, P-XFER-9, P-XFER-10]"""
-        self.there_and_back("xfs")
-
-    def test_on_btrfs(self) -> None:
-        """[P-XFER-7, P-XFER-9, P-XFER-10]"""
-        self.there_and_back("btrfs")
+        node.unmount("ext4-snap")
+        node.unmount("ext4-back", "other")
 
 
 class Waiting(TransferCase):

@@ -31,8 +31,3 @@ class Trees:
         if code not in (0, 1) or (code == 1 and not said):
             raise AssertionError(said)
         return said if code else ""
-
-    def listed(self, folder: str) -> list[str]:
-        """Everything that restic stores of it, a line for each name. For the comparison with a tree
-        on another node."""
-        return self._node.shell(f"python3 {_COMPARE} --without socket '{folder}'").splitlines()

@@ -1,11 +1,9 @@
 """Compares two trees of files by the kernel's information about every file in them.
 
     python3 compare.py [--without KIND]... LEFT RIGHT
-    python3 compare.py [--without KIND]... LEFT
 
-The first command prints a line for each difference, and its exit code is 1 if there is one. The
-second prints the compared properties, a line for each name, for the comparison with a tree on
-another machine. The comparison is independent of the program that made RIGHT from LEFT. It compares
+It prints a line for each difference, and its exit code is 1 if there is one.
+The comparison is independent of the program that made RIGHT from LEFT. It compares
 the names of the files and, of each file, the kind, mode, owner, group, time of modification in ns,
 size and content, a symlink's target, a device's numbers, all extended attributes (including ACLs
 and capabilities), which names are one file, and, roughly, holes. It also compares the given directories
@@ -83,20 +81,6 @@ def differences(left: Tree, right: Tree) -> list[str]:
         else:
             found += [f"{shown}: {line}" for line in _between(left[name], right[name])]
     return found
-
-
-def listed(tree: Tree) -> list[str]:
-    """A line for each name, sorted: the same for two equal trees. Without holes, which are never
-    exactly the same."""
-    exact = [each.name for each in fields(Entry) if each.name not in ("allocated", "islands")]
-    return [" ".join([repr(name)[1:], *(f"{field}={_exactly(getattr(tree[name], field))}"
-                                        for field in exact)]) for name in sorted(tree)]
-
-
-def _exactly(value: object) -> str:
-    if isinstance(value, Mapping):
-        return repr(sorted(value.items()))
-    return repr(sorted(value)) if isinstance(value, frozenset) else repr(value)
 
 
 def _between(left: Entry, right: Entry) -> Iterator[str]:
@@ -191,16 +175,13 @@ def _content(path: bytes) -> tuple[str, int]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Print how two trees of files differ, or what one is.")
+    parser = argparse.ArgumentParser(description="Print how two trees of files differ.")
     parser.add_argument("left", type=Path)
-    parser.add_argument("right", type=Path, nargs="?")
+    parser.add_argument("right", type=Path)
     parser.add_argument("--without", action="append", default=[], metavar="KIND",
                         choices=sorted(_KINDS.values()), help="leave out files of this kind")
     arguments = parser.parse_args()
     left = walk(arguments.left, arguments.without)
-    if arguments.right is None:
-        print("\n".join(listed(left)))
-        return 0
     right = walk(arguments.right, arguments.without)
     found = differences(left, right)
     print("\n".join(found) if found else f"the same: {len(left)} names")
