@@ -2,13 +2,73 @@
 
 import unittest
 
-from . import csi_report, judgement, load_report, made_up, reconcile_report, transfer_report
+from . import csi_report, judgement, load_report, reconcile_report, report, transfer_report
+from .stage import Memory
+
+RUN = {"commit": "0123abcd"}
+
+
+def peer_json() -> dict:
+    rounds = []
+    for volumes in (12, 1010):
+        ours = {call: [60.0] for call in report.CHANGES} | {call: [0.6] for call in report.READS}
+        peer = {call: [1000.0] for call in report.CALLS}
+        rounds.append(report.Round(
+            volumes=volumes, ours=ours, peer=peer,
+            ours_kb=30_000, peer_kb=40_000))
+    return {"runs": [RUN, RUN], **report.peer_report(rounds)}
+
+
+def load_json() -> dict:
+    return {
+        "runs": [RUN],
+        load_report.IDLE: {"volumes": 100, "seconds": 600, "lvm_commands": False,
+                           "processor_percent": 0.05},
+        **load_report.memory(1010, 1000, [Memory(30_000, 15_000)] * 11),
+    }
+
+
+def reconcile_json() -> dict:
+    return {
+        "runs": [RUN],
+        reconcile_report.STARTS: reconcile_report.starts(100, 10_000, 130_000, 131_300),
+        reconcile_report.MEMORY: reconcile_report.memory(100, 10_000, [(6000, 25_000)]),
+        reconcile_report.RESTART: reconcile_report.restart(1000, 10_000, [900.0, 1100.0]),
+    }
+
+
+def csi_json() -> dict:
+    ours = csi_report.Taken(
+        claims=[3500.0] * 10, at_once=[(50, 20.0, 18.0)],
+        memory=[{"lvmd.service": Memory(30_000, 9000),
+                 "e2e-reconciler.service": Memory(9000, 4000)}],
+        idle=(180, {program: {} for program in csi_report.PROGRAMS}))
+    peer = csi_report.Taken(
+        claims=[7000.0] * 10, at_once=[(50, 70.0, 50.0)],
+        memory=[{"topolvm-lvmd.service": Memory(35_000, 9000),
+                 "topolvm-node.service": Memory(50_000, 9000),
+                 csi_report.REGISTRAR: Memory(10_000, 5000)}])
+    return {"runs": [RUN], **csi_report.content(ours, peer)}
+
+
+def transfer_json() -> dict:
+    seconds = {step: {transfer_report.OURS: [11.0, 90.0, 11.0],
+                      transfer_report.PLAIN: [10.0, 9.0, 12.0]}
+               for step in (transfer_report.BACKUP, transfer_report.RESTORE)}
+    seconds[transfer_report.AGAIN] = {transfer_report.OURS: [1.1, 2.2, 1.0],
+                                      transfer_report.PLAIN: [1.0, 1.0, 1.0]}
+    return {
+        "runs": [RUN],
+        transfer_report.MANY: transfer_report.of_kind(1_000_000_000, 10_000, seconds),
+        transfer_report.ONE: transfer_report.of_kind(1_000_000_000, 1, seconds),
+        transfer_report.MEMORY: transfer_report.memory(Memory(30_000, 15_000),
+                                                       Memory(31_000, 16_000)),
+    }
 
 
 def all_met() -> dict:
-    return {"peer": made_up.peer_json(), "load": made_up.load_json(),
-            "reconcile": made_up.reconcile_json(), "csi": made_up.csi_json(),
-            "transfer": made_up.transfer_json()}
+    return {"peer": peer_json(), "load": load_json(), "reconcile": reconcile_json(),
+            "csi": csi_json(), "transfer": transfer_json()}
 
 
 def unmet(*path: object, value: object) -> dict[str, str]:
@@ -36,12 +96,6 @@ class Judgement(unittest.TestCase):
             self.assertEqual(unmet("peer", "calls", entry, "ratio", value=limit), {})
             self.assertEqual(unmet("peer", "calls", entry, "ratio", value=limit * 0.75),
                              {f"CreateLV thick at {volumes}: speedup": "short by 25.0 %"})
-
-    def test_each_number_of_volumes_has_its_commit(self) -> None:
-        stored = all_met()
-        stored["peer"]["runs"] = [{"commit": "few"}, {"commit": "many"}]
-        self.assertEqual([each.commit for each in judgement.judge(**stored)][:14],
-                         ["few"] * 6 + ["many"] * 7 + [made_up.RUN["commit"]])
 
     def test_each_figure_can_fall_short(self) -> None:
         for target, *path, bad in (

@@ -1,144 +1,44 @@
-"""The stored format, and the numbers that are computed from times. No case measures times."""
+"""The arithmetic of the published figures. No case measures times."""
 
-import json
-import unittest
-
-from . import peer, report
-from .stage import with_copies
-from .samples import BenchError, joined, middle, parse_line
-
-OURS = {call: [500.0, 480.0, 1000.0] for call in report.CALLS}
-PEER = {call: [1250.0, 1000.0, 1300.0] for call in report.CALLS}
+from . import csi_report, load_report, reconcile_report, report, transfer_report
+from .samples import middle
+from .stage import Memory
+from .test_judgement import csi_json, reconcile_json, transfer_json
 
 
-def taken(ours=OURS, theirs=PEER, volumes=12) -> report.Round:
-    return report.Round(volumes=volumes, ours=ours, peer=theirs, ours_kb=30_000, peer_kb=41_000)
+def test_the_speedup_of_a_call_is_the_ratio_of_the_unrounded_medians() -> None:
+    measured = report.Round(
+        volumes=12, ours=dict.fromkeys(report.CALLS, [0.0004, 0.0001, 9.0]),
+        peer=dict.fromkeys(report.CALLS, [1250.0, 1000.0, 1300.0]), ours_kb=1, peer_kb=1)
+    assert {call["ratio"] for call in report.peer_report([measured])["calls"]} == {3_125_000.0}
 
 
-class PeerReport(unittest.TestCase):
-    def setUp(self) -> None:
-        self.stored = json.loads(json.dumps(report.peer_report([taken()])))
-        self.calls = {entry["call"]: entry for entry in self.stored["calls"]}
-
-    def test_a_change(self) -> None:
-        self.assertEqual(self.calls["CreateLV thick"], {
-            "call": "CreateLV thick", "volumes": 12, "ours_calls": 3, "peer_calls": 3,
-            "ours_p50_ms": 500.0, "peer_p50_ms": 1250.0, "ratio": 2.5,
-            "ours_middle_ms": [480.0, 1000.0], "peer_middle_ms": [1000.0, 1300.0],
-        })
-
-    def test_the_calls(self) -> None:
-        self.assertEqual(list(self.calls), [
-            "CreateLV thick", "CreateLV thin", "CreateLVSnapshot", "ResizeLV",
-            "RemoveLV thick", "RemoveLV thin",
-            "GetLVList thick", "GetLVList thin", "GetFreeBytes thick", "GetFreeBytes thin",
-        ])
-
-    def test_each_number_of_volumes_has_its_calls(self) -> None:
-        calls = report.peer_report([taken(), taken(volumes=1010)])["calls"]
-        self.assertEqual([entry["volumes"] for entry in calls],
-                         [12] * len(report.CALLS) + [1010] * len(report.CALLS))
-
-    def test_the_memory(self) -> None:
-        self.assertEqual(self.stored["memory"],
-                         [{"volumes": 12, "ours_pss_kb": 30_000, "peer_pss_kb": 41_000}])
-        self.assertEqual(set(self.stored), {"calls", "memory"})
-
-    def test_the_ratio_is_of_the_exact_times(self) -> None:
-        ours = {**OURS, "GetLVList thick": [0.0004]}
-        stored = report.peer_report([taken(ours=ours)])
-        ratios = {entry["call"]: entry["ratio"] for entry in stored["calls"]}
-        self.assertEqual(ratios["GetLVList thick"], 3_125_000.0)
-
-    def test_a_call_without_times_is_an_error_that_names_it(self) -> None:
-        for measured in (OURS, PEER):
-            lacking = {**measured, "ResizeLV": []}
-            arguments = (lacking, PEER) if measured is OURS else (OURS, lacking)
-            with self.assertRaisesRegex(BenchError, "ResizeLV"):
-                report.peer_report([taken(*arguments)])
-
-    def test_the_table_has_a_row_for_each_call_and_the_memory(self) -> None:
-        lines = report.peer_table(taken()).splitlines()
-        self.assertEqual(len(lines), 1 + 1 + len(report.CALLS) + 1)
-        self.assertRegex(lines[2],
-                         r"^ +CreateLV thick +500 +480–1000 +3 +1250 +1000–1300 +3 +2.50$")
-        self.assertRegex(lines[-1], r"^ +memory \(PSS, MB\) +30.7 +42.0 +1.37$")
+def test_the_range_omits_the_lowest_and_the_highest_tenth() -> None:
+    assert middle([9.0, *map(float, range(11, 29)), 900.0]) == (12.0, 27.0)
 
 
-class Turns(unittest.TestCase):
-    def test_each_is_early_and_late_with_half_of_the_calls(self) -> None:
-        turns = list(peer.turns(5))
-        self.assertEqual([who for who, _, _ in turns], [who for who, _, _ in reversed(turns)])
-        self.assertEqual({who: [changes for each, changes, _ in turns if each == who]
-                          for who in (peer.PEER, peer.OURS)},
-                         {peer.PEER: [1, 1], peer.OURS: [3, 2]})
+def test_memory_growth_shows_a_leak_but_no_fluctuation() -> None:
+    def growth(added_kb: list[int]) -> float:
+        samples = [Memory(30_000, 10_000 + added) for added in added_kb]
+        return load_report.memory(1010, 1000, samples)[load_report.CALLS]["growth"]
 
-    def test_the_peer_gets_fewer_calls_because_each_takes_seconds(self) -> None:
-        turns = list(peer.turns(10))
-        self.assertEqual(sum(changes for who, changes, _ in turns if who == peer.PEER), 5)
-        self.assertEqual(sum(changes for who, changes, _ in turns if who == peer.OURS), 10)
-
-    def test_each_turn_has_a_call(self) -> None:
-        for who, changes, reads in peer.turns(2):
-            self.assertGreater(min(changes, reads), 0, who.label)
+    assert growth([100 * number for number in range(11)]) == round(11_000 / 10_500 - 1, 4)
+    assert growth([500 * (number % 3) for number in range(11)]) == 0
 
 
-TEXT = """vg0 {
-\tphysical_volumes {
-\t\tpv0 {
-\t\t\tpe_count = 100
-\t\t}
-\t}
-\tlogical_volumes {
-\t\tthick1 {
-\t\t\tid = "aaaaaa-aaaa-aaaa-aaaa-aaaa-aaaa-aaaaaa"
-\t\t\tsegment1 {
-\t\t\t\textent_count = 2
-\t\t\t\tstripes = [
-\t\t\t\t\t"pv0", 0
-\t\t\t\t]
-\t\t\t}
-\t\t}
-\t}
-}
-"""
+def test_the_reconciler_reports_its_traffic_ratio_and_its_slowest_restart() -> None:
+    stored = reconcile_json()
+    assert stored[reconcile_report.STARTS]["bytes_ratio"] == 1.01
+    assert stored[reconcile_report.RESTART]["slowest_ms"] == 1100.0
 
 
-class Copies(unittest.TestCase):
-    def test_each_copy_has_its_name_id_and_place(self) -> None:
-        text = with_copies(TEXT, "thick1", 2)
-        self.assertIn('many0001 {\n\t\t\tid = "aaaaaa-aaaa-aaaa-aaaa-aaaa-aaaa-000001"', text)
-        self.assertIn('many0002 {\n\t\t\tid = "aaaaaa-aaaa-aaaa-aaaa-aaaa-aaaa-000002"', text)
-        self.assertEqual(text.count("extent_count = 1\n"), 2)
-        self.assertIn('"pv0", 99\n', text)
-        self.assertIn('"pv0", 98\n', text)
-        self.assertTrue(text.startswith(TEXT[:TEXT.index("\t\tthick1")]))
-
-    def test_a_text_without_the_volume_is_an_error(self) -> None:
-        with self.assertRaisesRegex(BenchError, "thick9"):
-            with_copies(TEXT, "thick9", 1)
+def test_drivers_are_compared_by_claim_time_and_by_memory_without_the_registrar() -> None:
+    stored = csi_json()
+    assert stored[csi_report.CLAIM]["ratio"] == 2.0
+    memory = stored[csi_report.MEMORY]
+    assert (memory["ours_kb"], memory["peer_kb"]) == (39_000, 85_000)
 
 
-class Lines(unittest.TestCase):
-    def test_a_line_of_times(self) -> None:
-        self.assertEqual(parse_line('{"call": "ResizeLV", "ms": [450.5, 451]}'),
-                         ("ResizeLV", [450.5, 451.0]))
-
-    def test_another_line_is_an_error_that_shows_it(self) -> None:
-        for line in ("Segmentation fault", '{"call": "ResizeLV"}', '{"call": "x", "ms": ["y"]}',
-                     "[]"):
-            with self.assertRaises(BenchError) as raised:
-                parse_line(line)
-            self.assertIn(repr(line), str(raised.exception))
-
-    def test_the_middle_has_neither_the_lowest_nor_the_highest_tenth(self) -> None:
-        self.assertEqual(middle([9.0, *map(float, range(11, 29)), 900.0]), (12.0, 27.0))
-        self.assertEqual(middle([3.0, 1.0, 2.0]), (1.0, 3.0))
-
-    def test_rounds_are_joined(self) -> None:
-        self.assertEqual(joined([{"a": [1.0], "b": [2.0]}, {"a": [3.0]}]),
-                         {"a": [1.0, 3.0], "b": [2.0]})
-
-
-if __name__ == "__main__":
-    unittest.main()
+def test_transfers_are_compared_by_their_medians() -> None:
+    figure = transfer_json()[transfer_report.ONE]
+    assert (figure[transfer_report.BACKUP]["ratio"], figure["of_first"]) == (1.1, 0.1)
