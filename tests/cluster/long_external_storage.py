@@ -98,11 +98,11 @@ class ExternalStorage(unittest.TestCase):
         if failed:
             self.fail("\n\n".join(failed))
 
-    def test_each_test_that_runs_is_one_of_a_case(self) -> None:
+    def test_each_group_of_upstream_tests_has_a_case(self) -> None:
         cases = {case.group for case in vars(type(self)).values() if hasattr(case, "group")}
         self.assertEqual({_group_of(spec) for spec in self.specs if spec.ran}, cases)
 
-    def test_what_is_left_out_is_in_the_table(self) -> None:
+    def test_skipped_tests_match_the_readme(self) -> None:
         """Each test that does not run belongs to the first row whose words are all in its name, and
         each row has the number of its tests. No test that runs has the words of a row."""
         rows = {words: int(count) for words, count in

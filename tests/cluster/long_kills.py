@@ -29,7 +29,7 @@ class Changes(KillCase):
                 self.assertEqual(self.volumes(claim.handle()), 1)
                 self.remove(claim)
 
-    def test_a_volume_grows_below_its_pod(self) -> None:
+    def test_a_volume_in_use_is_expanded(self) -> None:
         claim = self.make_claim(THIN)
         numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
         for number, place in enumerate(_CHANGE, start=1):

@@ -162,7 +162,7 @@ class Elections(PodCase):
                                 lambda: self.restarts(leader, container))
                 self.stage.wait_until_rolled_out()
 
-    def test_the_other_pod_takes_over_from_a_leader_that_stands_still(self) -> None:
+    def test_the_other_pod_takes_over_from_a_stopped_leader(self) -> None:
         """The leader goes on in the middle of what it did, and ends: it is no leader any more."""
         for sidecar, lease in _LEASES.items():
             with self.subTest(sidecar):
@@ -334,7 +334,7 @@ class FormerName(PodCase):
         plane.kubectl("apply", "--filename=-", input=rendered)
         cls.stage.wait_until_rolled_out()
 
-    def test_a_claim_becomes_a_volume_and_goes(self) -> None:
+    def test_a_claim_is_bound_and_deleted(self) -> None:
         """[C-POD-5]"""
         node = f"/apis/storage.k8s.io/v1/csinodes/{NODE}"
         self.eventually("kubelet has registered the driver", lambda: [_FORMER] == [

@@ -15,7 +15,7 @@ from .claim_case import ClaimCase
 
 
 class Reboot(ClaimCase):
-    def test_a_pod_goes_on_with_its_volume(self) -> None:
+    def test_a_pod_restarts_with_its_data(self) -> None:
         """Staged and published once, with what the pod has written. [E-FLOW-9, P-CSI-34, P-CSI-38,
         R-CSI-1, R-CSI-3]"""
         claim = self.make_claim(THIN)
@@ -61,7 +61,7 @@ class Reboot(ClaimCase):
 class RawBlock(Reboot):
     mode = "Block"
 
-    def test_a_pod_goes_on_with_its_volume(self) -> None:
+    def test_a_pod_restarts_with_its_data(self) -> None:
         """[E-FLOW-9, P-CSI-39]"""
         claim = self.make_claim(THIN)
         self.run_pod(self.restarting_pod(

@@ -20,10 +20,10 @@ _TEXT = """\
 
 
 class Mounts(unittest.TestCase):
-    def test_file_system_and_node_of_the_device_and_no_other(self) -> None:
+    def test_mounts_of_the_file_system_and_of_the_device_node_are_found(self) -> None:
         self.assertEqual(mounts_of(_DEVICE, _TEXT), [
             Mount(90, "/var/lib/kubelet/a/globalmount"), Mount(91, "/var/lib/kubelet/b/mount"),
             Mount(92, "/var/lib/kubelet/c")])
 
-    def test_none(self) -> None:
+    def test_an_unmounted_device_has_no_mounts(self) -> None:
         self.assertEqual(mounts_of(Device("253:4", "dm-4"), _TEXT), [])

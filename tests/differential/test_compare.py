@@ -40,13 +40,13 @@ def report(**volumes: dict[str, str]) -> str:
 
 
 class Answers(unittest.TestCase):
-    def test_codes_are_compared_first_and_texts_of_one_code_are_free(self) -> None:
+    def test_codes_are_compared_and_messages_are_ignored(self) -> None:
         one, other = answer({}, "INTERNAL", "a"), answer({}, "INTERNAL", "b")
         self.assertEqual(answer_differences("Call", one, other), [])
         different = answer_differences("Call", one, answer({"x": 1}))
         self.assertEqual(different, [intended.Difference("Call", "code", "INTERNAL: a", "OK")])
 
-    def test_volumes_are_compared_by_name_and_their_order_by_itself(self) -> None:
+    def test_volumes_are_matched_by_name_and_order_is_compared_separately(self) -> None:
         first, second = {"name": "a", "size": 1}, {"name": "b", "size": 2}
         grown = {"name": "b", "size": 3}
         self.assertEqual(found({"volumes": [second, first]}, {"volumes": [first, grown]}), [
@@ -57,12 +57,12 @@ class Answers(unittest.TestCase):
         self.assertNotEqual(found({"volumes": [{"name": "a"}]},
                                   {"volumes": [{"name": "a"}, {"name": "b"}]}), [])
 
-    def test_device_numbers_count_only_as_there_or_not(self) -> None:
+    def test_only_the_presence_of_a_device_number_is_compared(self) -> None:
         self.assertEqual(found({"dev_minor": 3}, {"dev_minor": 7}), [])
         self.assertEqual(found({"dev_minor": 3}, {"dev_minor": 0}),
                          [("dev_minor", '"a number"', "0")])
 
-    def test_tags_are_a_set_and_the_open_flag_is_udevs(self) -> None:
+    def test_tag_order_and_the_open_flag_are_ignored(self) -> None:
         self.assertEqual(found({"tags": ["a", "b"], "attr": "-wi-ao----"},
                                {"tags": ["b", "a"], "attr": "-wi-a-----"}), [])
         self.assertEqual(len(found({"tags": ["a"], "attr": "-wi-a-----"},
@@ -96,7 +96,7 @@ class States(unittest.TestCase):
 
 
 class Names(unittest.TestCase):
-    def test_groups_have_a_name_for_each_side_and_lose_it_again(self) -> None:
+    def test_group_names_are_mapped_to_each_side_and_back(self) -> None:
         text = "lvrename vg_a/vg_abc /dev/vg_b/x vg_x"
         self.assertEqual(for_side(text, "peer"),
                          "lvrename vg_peer_a/vg_abc /dev/vg_peer_b/x vg_peer_x")
@@ -104,7 +104,7 @@ class Names(unittest.TestCase):
 
 
 class List(unittest.TestCase):
-    def test_an_entry_covers_what_all_its_parts_fit(self) -> None:
+    def test_an_entry_covers_a_difference_only_if_all_fields_match(self) -> None:
         entry, = intended.parse(ENTRY)
         fits = intended.Difference("CreateLV", "code", "INTERNAL: a\nb", "OK")
         self.assertTrue(entry.covers(fits))
@@ -115,7 +115,7 @@ class List(unittest.TestCase):
             with self.subTest(other):
                 self.assertFalse(entry.covers(intended.Difference(*other)))
 
-    def test_an_entry_that_is_not_whole_is_refused(self) -> None:
+    def test_an_invalid_entry_is_rejected(self) -> None:
         for wrong in (ENTRY.replace("[D-CODE]", "[code]"), ENTRY.replace("reason", "because"),
                       ENTRY.replace('["P-SIZE-1"]', "[]"), ENTRY.replace(".*", "(")):
             with self.subTest(wrong), self.assertRaises(intended.ListError):

@@ -38,7 +38,7 @@ class Judging(unittest.TestCase):
     def test_an_unlisted_difference_is_wrong(self) -> None:
         self.assertEqual(len(judged(Outcome(OK, MADE), Outcome(REFUSED, EMPTY)).wrong), 1)
 
-    def test_another_state_behind_equal_answers_is_wrong(self) -> None:
+    def test_equal_responses_with_different_states_are_wrong(self) -> None:
         self.assertEqual(len(judged(Outcome(OK, MADE), Outcome(OK, EMPTY)).wrong), 2)
         self.assertEqual(len(judged(Outcome(REFUSED, EMPTY), Outcome(REFUSED, MADE)).wrong), 2)
 
@@ -49,7 +49,7 @@ class Judging(unittest.TestCase):
 
 
 class Aligning(unittest.TestCase):
-    def test_what_one_has_alone_goes_and_what_is_smaller_grows(self) -> None:
+    def test_alignment_removes_extra_volumes_and_expands_smaller_ones(self) -> None:
         small: Volumes = {"vg_a": {"free": "1"}, "vg_a/s": {"size": "4"}}
         large: Volumes = {"vg_a": {"free": "1"}, "vg_a/s": {"size": "8"}, "vg_a/x": {"size": "4"}}
         self.assertEqual(aligning(small, large), {

@@ -8,7 +8,7 @@ from .online_case import SnapshotCase, snapshot_of
 
 
 class Online(SnapshotCase):
-    def test_killed_again_and_again(self) -> None:
+    def test_transfers_survive_kills(self) -> None:
         """[R-ONLINE-10, R-RUN-1]"""
         origin = self.origin("in spite of all")
         snapshot, _ = self.snapshot(origin)
@@ -24,7 +24,7 @@ class Online(SnapshotCase):
         self.wait_for_phase(copy, "Succeeded")
         self.assertEqual(self.words_on(copy_uid), "in spite of all")
 
-    def test_gate_volumeid(self) -> None:
+    def test_restore_gate_delays_volume_id(self) -> None:
         """[R-ONLINE-4]"""
         self.addCleanup(self.run_with, "--online-snapshots")
         self.run_with("--online-snapshots", "--restore-gate=volumeid")
@@ -36,7 +36,7 @@ class Online(SnapshotCase):
         self.assertEqual(snapshot_of(seen)["phase"], "Succeeded")
         self.assertEqual(self.words_on(copy_uid), "behind the gate")
 
-    def test_without_a_class_all_is_as_ever(self) -> None:
+    def test_without_a_class_no_backup_is_made(self) -> None:
         """[R-ONLINE-1]"""
         origin = self.origin("of the volume")
         snapshot = self.named(origin.name.replace("pvc", "snapshot", 1))
@@ -45,7 +45,7 @@ class Online(SnapshotCase):
         self.assertEqual(snapshot_of(found), {})
         self.assert_volume(uid, 64 * MIB)
 
-    def test_a_storage_that_comes_later(self) -> None:
+    def test_a_backup_waits_for_its_secret(self) -> None:
         """[R-ONLINE-6, R-ONLINE-9]"""
         self.stage.plane.kubectl("delete", "secret", "local", "--namespace=lvmd-snapshots")
         self.addCleanup(self.online.install)

@@ -17,7 +17,7 @@ _CRD_FILE = PACKAGING / f"crds/{LEGACY_GROUP}_logicalvolumes.yaml"
 
 
 class ApiAnswers(Case):
-    def test_an_object_that_lost_its_finalizer_and_went_keeps_its_volume(self) -> None:
+    def test_an_object_deleted_without_its_finalizer_keeps_its_volume(self) -> None:
         """[R-DELETE-4]"""
         volume, other = self.volume(), self.volume("-other")
         uid = volume.create(self.spec("64Mi"))
@@ -56,7 +56,7 @@ class ApiAnswers(Case):
         self.assert_volume(appeared_uid, 64 * MIB)
 
     @pytest.mark.long
-    def test_a_definition_that_is_put_back_while_it_is_watched(self) -> None:
+    def test_a_crd_is_replaced_during_a_watch(self) -> None:
         """[R-KUBE-4, R-KUBE-13]"""
         self.addCleanup(self.stage.plane.apply, PACKAGING)
         before, after = self.volume("-before"), self.volume("-after")
@@ -104,7 +104,7 @@ class ApiAnswers(Case):
         self.wait_for_size(volume, "64Mi")
         self.assert_volume(uid, 64 * MIB)
 
-    def test_the_token_of_another_nodes_pod_makes_nothing_here(self) -> None:
+    def test_the_token_of_another_node_creates_no_volume(self) -> None:
         """[R-KUBE-6, R-RIGHT-2]"""
         self.addCleanup(self.stage.reconciler.set_token, self.stage.token)
         other = DaemonPod(self.stage.plane, "elsewhere").token().encode()

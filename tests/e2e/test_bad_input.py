@@ -13,7 +13,7 @@ INVALID_ARGUMENT, NOT_FOUND, RESOURCE_EXHAUSTED = 3, 5, 8
 
 class BadInput(Case):
     @pytest.mark.long
-    def test_negative_size_from_before_it_was_refused(self) -> None:
+    def test_negative_size_of_an_old_object_is_reported(self) -> None:
         volume = LogicalVolume(self.stage.plane, "old-negative-size")
         uid = volume.read()["metadata"]["uid"]
         message = self.wait_for_code(volume, INVALID_ARGUMENT)

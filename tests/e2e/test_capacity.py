@@ -33,7 +33,7 @@ class NodeCapacity(Case):
         self.addCleanup(self.stage.machine.run, f"lvremove -q -y {VOLUME_GROUP}/by-hand")
         self.wait_until_true()
 
-    def test_a_node_that_was_made_anew_has_them_again(self) -> None:
+    def test_a_recreated_node_gets_its_annotations_again(self) -> None:
         """[R-CAP-5]"""
         plane = self.stage.plane
         self.wait_until_true()
@@ -45,14 +45,14 @@ class NodeCapacity(Case):
         after = json.loads(plane.kubectl("get", "node", NODE, "--output=json"))
         self.assertNotEqual(before["metadata"]["uid"], after["metadata"]["uid"])
 
-    def test_what_somebody_took_away_is_there_again(self) -> None:
+    def test_removed_or_changed_annotations_are_restored(self) -> None:
         """[R-CAP-5]"""
         self.wait_until_true()
         self.stage.plane.kubectl("annotate", "--overwrite", "node", NODE, f"{PREFIX}thick-",
                                  f"{LEGACY_PREFIX}thin=1")
         self.wait_until_true()
 
-    def test_a_wrong_annotation_from_before_goes_at_the_start(self) -> None:
+    def test_a_stale_annotation_is_removed_at_startup(self) -> None:
         """[R-CAP-2, R-CAP-3]"""
         self.addCleanup(self.stage.reconciler.start)
         self.stage.reconciler.stop()

@@ -99,7 +99,7 @@ class Connections(Case):
         return self.stage.machine.run(
             "curl --silent --fail --max-time 5 http://127.0.0.1:8080/readyz").exit_code == 0
 
-    def test_an_authority_that_was_replaced(self) -> None:
+    def test_a_rotated_ca_is_reloaded(self) -> None:
         """[R-KUBE-11]"""
         plane, reconciler = self.stage.plane, self.stage.reconciler
         other = make_certificates(Path(self.enterContext(tempfile.TemporaryDirectory())))

@@ -50,18 +50,18 @@ class InContainer(Case):
         self.wait_until_gone(volume)
         self.assert_no_volume(uid)
 
-    def test_it_has_no_privilege(self) -> None:
+    def test_container_is_unprivileged(self) -> None:
         """[R-POD-2]"""
         assert_unprivileged(self, "lvmd-reconciler",
                             self.shell(f"cat /proc/{self.container.pid()}/status"))
 
-    def test_the_socket_is_reached_by_the_groups_number(self) -> None:
+    def test_the_process_has_the_gid_of_the_socket(self) -> None:
         """[R-POD-3]"""
         text = self.shell(f"cat /proc/{self.container.pid()}/status")
         groups = next(line for line in text.splitlines() if line.startswith("Groups:"))
         self.assertIn(self.shell("stat --format=%g /run/topolvm/lvmd.sock"), groups.split())
 
-    def test_nothing_of_the_host_but_the_sockets_folder_and_nothing_writable(self) -> None:
+    def test_only_the_socket_directory_is_mounted_and_mounts_are_read_only(self) -> None:
         """[R-POD-2]"""
         mounts = [line.split() for line in
                   self.shell(f"cat /proc/{self.container.pid()}/mountinfo").splitlines()]
@@ -78,7 +78,7 @@ class InContainer(Case):
             # Files that podman itself adds to every container.
             "/etc/hostname", "/etc/hosts", "/etc/resolv.conf", "/run/.containerenv"})
 
-    def test_its_probes_are_answered(self) -> None:
+    def test_liveness_and_readiness_probes_succeed(self) -> None:
         """[R-POD-5]"""
         [container] = self.pod.spec["containers"]
         self.eventually("ready", lambda: self.answers(container["readinessProbe"]["httpGet"]),
@@ -94,7 +94,7 @@ class InContainer(Case):
             return False
         return True
 
-    def test_its_end(self) -> None:
+    def test_exit_code_is_0_after_a_stop(self) -> None:
         """[R-CLI-22]"""
         self.addCleanup(self.container.start)
         self.addCleanup(self.container.remove)

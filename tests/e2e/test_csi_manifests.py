@@ -129,7 +129,7 @@ class CsiManifests(ClusterCase):
             self.assertTrue(self.containers[name]["image"].endswith(f"/{name}:{found[1]}"),
                             f"{self.containers[name]['image']} is not {found[1]}")
 
-    def test_the_probes_are_pages_of_the_program(self) -> None:
+    def test_the_probes_use_the_health_endpoints(self) -> None:
         """[C-POD-2, C-SERVE-1]"""
         container = self.containers["csi-controller"]
         [port] = container["ports"]
@@ -140,7 +140,7 @@ class CsiManifests(ClusterCase):
         self.assertEqual({container[probe]["httpGet"]["port"]
                           for probe in ("livenessProbe", "readinessProbe")}, {port["name"]})
 
-    def test_what_the_cluster_knows_of_the_driver(self) -> None:
+    def test_the_spec_of_the_csidriver_object(self) -> None:
         """[C-POD-3, C-POD-7]"""
         spec = self.read("csidriver", GROUP)["spec"]
         for field, value in (("attachRequired", self.attach_required), ("fsGroupPolicy", "File"),
@@ -161,7 +161,7 @@ class CsiAttachManifests(CsiManifests):
         self.assertIn("field is immutable", self.refused(
             "apply", f"--kustomize={MANIFESTS}", "--dry-run=server"))
 
-    def test_three_objects_differ(self) -> None:
+    def test_the_overlay_changes_only_three_objects(self) -> None:
         """[C-POD-7, C-RIGHT-4]"""
         plain, own = (set(kustomize(self.plane, folder)) for folder in (MANIFESTS, self.manifests))
         for changed in (plain - own, own - plain):
@@ -202,12 +202,12 @@ class CsiFolders(ClusterCase):
                 self.assertEqual(item["driver"], GROUP)
         self.assertEqual(self.kustomized("(Storage|VolumeSnapshot)Class", MANIFESTS), [])
 
-    def test_the_removal_removes_no_definition(self) -> None:
+    def test_the_manifests_contain_no_crd(self) -> None:
         """[C-POD-4]"""
         for folder in (MANIFESTS, ATTACH_MANIFESTS):
             self.assertEqual(self.kustomized("CustomResourceDefinition", folder), [])
 
-    def test_the_former_name_of_the_driver(self) -> None:
+    def test_the_legacy_overlay_renames_the_driver(self) -> None:
         """[C-POD-5]"""
         self.plane.kubectl("apply", "--dry-run=server", f"--kustomize={LEGACY_MANIFESTS}")
         for kind in ("CSIDriver", "Deployment", "ClusterRole"):

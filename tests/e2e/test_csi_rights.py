@@ -262,13 +262,13 @@ class CsiRights(RightsCase):
                 "metadata": {"annotations": {f"{group}/resize-requested-at": "now"}},
                 "spec": {"size": "2Gi"}}))
 
-    def test_others_are_not_held_by_the_policy(self) -> None:
+    def test_other_users_are_exempt_from_the_policy(self) -> None:
         """[C-RIGHT-3]"""
         volume = self.existing()
         volume.change(deviceClass="hdd")
         volume.annotate("lvmd.io/abandon", "true")
 
-    def test_rights_are_these_and_no_others(self) -> None:
+    def test_rbac_grants_exactly_the_expected_permissions(self) -> None:
         """[C-RIGHT-1]"""
         self.assert_rights(EVERYWHERE)
 
@@ -280,7 +280,7 @@ class CsiRights(RightsCase):
 class CsiAttachRights(RightsCase):
     manifests = ATTACH_MANIFESTS
 
-    def test_rights_are_these_and_no_others(self) -> None:
+    def test_rbac_grants_exactly_the_expected_permissions(self) -> None:
         """[C-RIGHT-4]"""
         self.assert_rights(EVERYWHERE | {
             "volumeattachments.storage.k8s.io": {"list", "watch", "patch"},

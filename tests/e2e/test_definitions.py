@@ -60,7 +60,7 @@ class Definitions(ClusterCase):
         return ("patch", f"logicalvolumes.{volume.group}", volume.name, "--type=merge",
                 "--output=json", f"--patch={json.dumps(patch)}")
 
-    def test_a_wrong_spec_is_refused_in_words(self) -> None:
+    def test_an_invalid_spec_is_rejected_with_a_message(self) -> None:
         """[R-CRD-1]"""
         for group in GROUPS:
             for change, words in REFUSED:
@@ -73,7 +73,7 @@ class Definitions(ClusterCase):
                 self.assertIn("spec: Required value: must contain name", self.refused("create", "--filename=-",
                                                               manifest=manifest))
 
-    def test_a_right_spec_is_accepted_and_kept_whole(self) -> None:
+    def test_a_valid_spec_is_accepted_unchanged(self) -> None:
         """[R-CRD-1]"""
         for group in GROUPS:
             for change in ACCEPTED:
@@ -84,7 +84,7 @@ class Definitions(ClusterCase):
                         input=json.dumps(manifest)))
                     self.assertEqual(made["spec"], manifest["spec"])
 
-    def test_objects_from_before_keep_finalizers_and_status_writable(self) -> None:
+    def test_old_invalid_objects_keep_finalizers_and_status_writable(self) -> None:
         """[R-CRD-2]"""
         for group in GROUPS:
             for name, spec in before_lvmd.BROKEN.items():
@@ -98,7 +98,7 @@ class Definitions(ClusterCase):
                     self.assertEqual(told["status"], STATUS)
                     self.patch(volume, {"metadata": {"finalizers": []}})
 
-    def test_objects_from_before_can_be_put_right_and_grown(self) -> None:
+    def test_old_invalid_objects_can_be_corrected_and_expanded(self) -> None:
         """[R-CRD-2]"""
         for group in GROUPS:
             with self.subTest(group=group):
@@ -112,7 +112,7 @@ class Definitions(ClusterCase):
                 own = LogicalVolume(self.plane, "old-source-of-itself", group)
                 self.patch(own, {"spec": {"size": "2Gi"}}, "--dry-run=server")
 
-    def test_node_is_fixed_and_class_once_there_is_a_volume(self) -> None:
+    def test_node_and_provisioned_class_are_immutable(self) -> None:
         """[R-CRD-3]"""
         for group in GROUPS:
             with self.subTest(group=group):
@@ -130,7 +130,7 @@ class Definitions(ClusterCase):
                 volume.change(size="2Gi")
                 self.patch(volume, {"status": {"currentSize": "2Gi"}}, "--subresource=status")
 
-    def test_a_node_is_selected_by_the_server(self) -> None:
+    def test_a_field_selector_filters_by_node(self) -> None:
         """[R-CRD-4]"""
         for group in GROUPS:
             with self.subTest(group=group):
@@ -141,7 +141,7 @@ class Definitions(ClusterCase):
                                             "--field-selector=spec.nodeName=selected")
                 self.assertEqual(listed.split(), [f"logicalvolume.{group}/{here.name}"])
 
-    def test_people_see_what_matters(self) -> None:
+    def test_printer_columns(self) -> None:
         """[R-CRD-5]"""
         volume = self.volume()
         volume.create({"nodeName": "vm", "size": "1Gi", "deviceClass": "ssd"})

@@ -45,7 +45,7 @@ class ReconcilerImage(unittest.TestCase):
     def path(self, digest: str) -> str:
         return f"blobs/{digest.replace(':', '/')}"
 
-    def test_the_program_its_libraries_certificates_and_a_user(self) -> None:
+    def test_the_image_has_only_program_libraries_certificates_and_user(self) -> None:
         """[R-IMG-1]"""
         files = {entry.name: entry for entry in self.layer() if not entry.isdir()}
         known = {f"usr/bin/{self.program}", "etc/ssl/certs/ca-certificates.crt", "etc/passwd",
@@ -58,14 +58,14 @@ class ReconcilerImage(unittest.TestCase):
             self.assertEqual(entry.mode & 0o7022, 0, f"{entry.name}: setuid, or writable by others")
             self.assertTrue(entry.isreg() or entry.isdir(), entry.name)
 
-    def test_its_size(self) -> None:
+    def test_the_image_has_at_most_40_mb(self) -> None:
         """[R-IMG-2]"""
         size = sum(entry.size for entry in self.layer())
         self.assertEqual(size, self.image.size)
         self.assertLessEqual(size, 40_000_000)
 
     @pytest.mark.long
-    def test_the_same_again(self) -> None:
+    def test_the_build_is_reproducible(self) -> None:
         """[R-IMG-3]"""
         again = build_image(paths.INSTALL_TREE, self.program, self.folder / "again")
         self.assertEqual(again.digest, self.image.digest)
@@ -75,7 +75,7 @@ class ReconcilerImage(unittest.TestCase):
             later = build_image(paths.INSTALL_TREE, self.program, self.folder / "later")
         self.assertNotEqual(later.digest, self.image.digest)
 
-    def test_the_list_of_contents_has_every_file_and_where_it_is_from(self) -> None:
+    def test_the_sbom_lists_every_file_with_its_package(self) -> None:
         """[R-IMG-4]"""
         listed = json.loads(self.image.sbom.read_text())
         files = {file["fileName"]: file["SPDXID"] for file in listed["files"]}

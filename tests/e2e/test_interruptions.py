@@ -12,7 +12,7 @@ class Interruptions(Case):
         return self.stage.machine.run(command, check=True).output.strip()
 
     @pytest.mark.long
-    def test_lvmd_is_away_when_an_object_is_made(self) -> None:
+    def test_lvmd_is_down_when_an_object_is_created(self) -> None:
         """[R-CLI-23]"""
         self.addCleanup(self.shell, "systemctl start lvmd.socket lvmd.service")
         self.shell("systemctl stop lvmd.socket lvmd-ro.socket lvmd.service")

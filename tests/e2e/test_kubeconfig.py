@@ -23,7 +23,7 @@ class Kubeconfig(Case):
             "users": [{"name": "u", "user": {"token": self.stage.token.decode().strip()}}],
         })
 
-    def test_all_objects_are_known_by_it(self) -> None:
+    def test_the_reconciler_connects_with_a_kubeconfig(self) -> None:
         """[R-CLI-13]"""
         machine = self.stage.machine
         machine.run("mkdir /run/case-kubeconfig", check=True)

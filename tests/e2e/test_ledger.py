@@ -64,7 +64,7 @@ class Ledger(Case):
         self.assertIsNone(volume.read())
 
     @pytest.mark.long
-    def test_what_has_lost_its_counterpart_is_told(self) -> None:
+    def test_orphaned_and_missing_volumes_are_reported(self) -> None:
         """[R-LEDG-1, R-LEDG-2, R-LEDG-4]"""
         lost, kept = self.volume("-lost"), self.volume("-kept")
         lost_uid, kept_uid = (volume.create(self.spec("8Mi")) for volume in (lost, kept))
@@ -112,7 +112,7 @@ class Ledger(Case):
             self.assertIn(f"volume {path} of", self.page())
 
     @pytest.mark.long
-    def test_a_volume_from_before_is_marked_when_it_is_seen(self) -> None:
+    def test_an_existing_volume_gets_the_owner_tag(self) -> None:
         """[R-LEDG-7]"""
         volume = self.volume()
         uid = volume.create(self.spec("8Mi"))

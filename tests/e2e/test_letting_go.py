@@ -16,7 +16,7 @@ class LettingGo(Case):
         return self.stage.machine.run(command, check=True).output.strip()
 
     @pytest.mark.long
-    def test_a_volume_in_use_is_given_up(self) -> None:
+    def test_a_volume_in_use_is_abandoned(self) -> None:
         """[R-DELETE-3, R-DELETE-5, R-EVENT-1, R-EVENT-3]"""
         volume = self.volume()
         uid = volume.create(self.spec("64Mi"))
@@ -41,7 +41,7 @@ class LettingGo(Case):
         self.assertIn(uid, abandoned["message"])
         self.assertEqual(abandoned["involvedObject"]["name"], volume.name)
 
-    def test_the_events_of_a_life(self) -> None:
+    def test_each_lifecycle_step_has_an_event(self) -> None:
         """[R-EVENT-1]"""
         volume = self.volume()
         uid = volume.create(self.spec("64Mi"))
@@ -55,7 +55,7 @@ class LettingGo(Case):
         self.assertEqual(self.wait_for_event(volume, uid, "Deleted")["type"], "Normal")
 
     @pytest.mark.long
-    def test_a_retry_does_not_flood(self) -> None:
+    def test_a_retry_repeats_no_event(self) -> None:
         """[R-EVENT-2]"""
         volume = self.volume()
         uid = volume.create(self.spec("1Ti"))

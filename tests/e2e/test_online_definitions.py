@@ -53,7 +53,7 @@ class OnlineDefinitions(ClusterCase):
     def answer(self, method: str, path: str, body: dict[str, Any] | None = None) -> int:
         return self.plane.call(method, path, self.token, body).status
 
-    def test_what_is_read(self) -> None:
+    def test_the_token_can_read_but_not_patch_snapshot_resources(self) -> None:
         """[R-RIGHT-5]"""
         for path in (f"{_SNAPSHOTS}/volumesnapshotcontents/snapcontent-rights",
                      f"{_SNAPSHOTS}/volumesnapshotclasses/{CLASS}",
@@ -65,7 +65,7 @@ class OnlineDefinitions(ClusterCase):
             listed = 200 if path.startswith(_STORAGES) else 403
             self.assertEqual(self.answer("GET", path.rsplit("/", 1)[0]), listed, path)
 
-    def test_of_a_storage_the_status_is_written_and_nothing_else(self) -> None:
+    def test_only_the_status_of_a_storage_is_writable(self) -> None:
         """[R-RIGHT-5, R-STORE-11, R-STORE-12, R-STORE-13, R-STORE-14]"""
         path = f"{_STORAGES}/{STORAGE}"
         before = self.online.read(STORAGE)
@@ -89,7 +89,7 @@ class OnlineDefinitions(ClusterCase):
         shown = self.plane.kubectl("get", "snapshotbackupstorages", f"--namespace={NAMESPACE}")
         self.assertRegex(shown, rf"(?m)^NAME +ENGINE +PROVIDER +PHASE +AGE\n{STORAGE} +restic +local +Ready ")
 
-    def test_a_storage_is_told_of_in_the_own_name_only(self) -> None:
+    def test_a_node_writes_a_storage_status_only_with_its_own_name(self) -> None:
         """[R-RIGHT-6]"""
         manifest = self.online.storage({"provider": "local", "local": {"path": "/a", "secretName": "s"}})
         manifest["metadata"]["name"] = "told-of"
@@ -154,7 +154,7 @@ class OnlineDefinitions(ClusterCase):
         self.assertIn("validateOnCreate",
                       self.refused("create", "--filename=-", manifest=manifest))
 
-    def test_no_secret_of_another_namespace(self) -> None:
+    def test_no_secret_of_another_namespace_is_readable(self) -> None:
         """[R-RIGHT-5]"""
         for namespace in ("default", "kube-system", "lvmd-system"):
             self.assertEqual(self.answer("GET", f"/api/v1/namespaces/{namespace}/secrets/any"), 403)
@@ -173,7 +173,7 @@ class OnlineDefinitions(ClusterCase):
         self.assertIn("name: lvmd-reconciler-storages\n", made)
         self.assertIn("policyName: lvmd-reconciler-storages\n", made)
 
-    def test_wrong_storages(self) -> None:
+    def test_validation_rejects_invalid_storages(self) -> None:
         s3 = {"bucket": "b", "secretName": "s"}
         wrong: tuple[tuple[str, dict[str, Any], dict[str, Any]], ...] = (
             ("the only engine is restic", {"provider": "s3", "s3": s3}, {"engine": "kopia"}),

@@ -79,7 +79,7 @@ class Pause(Case):
         # Ten of 0 to 5 s lie closer together once in a hundred million runs.
         self.assertGreater(max(policy.delays) - min(policy.delays), 0.5, policy.delays)
 
-    def test_a_pause_that_is_asked_for_is_kept(self) -> None:
+    def test_retry_after_is_respected(self) -> None:
         """[R-KUBE-14]"""
         volume = self.volume()
         policy = _RefusesTheFirstPatch(volume.name)

@@ -22,7 +22,7 @@ class Pod(ClusterCase):
         super().setUpClass()
         cls.spec = DaemonPod(cls.plane, "pod-node").spec
 
-    def test_but_for_the_hosts_folder_it_keeps_to_restricted(self) -> None:
+    def test_only_the_host_path_violates_the_restricted_standard(self) -> None:
         """[R-POD-2]"""
         for made in (
             {"kind": "Namespace", "metadata": {"name": RESTRICTED, "labels": {
@@ -44,7 +44,7 @@ class Pod(ClusterCase):
         return {"apiVersion": "v1", "kind": "Pod", "spec": spec,
                 "metadata": {"name": "pod", "namespace": RESTRICTED}}
 
-    def test_of_the_host_it_has_the_sockets_folder(self) -> None:
+    def test_the_host_shares_only_the_socket_directory(self) -> None:
         """[R-POD-2]"""
         self.assertEqual([volume.get("hostPath", {}).get("path") for volume in self.spec["volumes"]],
                          ["/run/topolvm"])
@@ -62,7 +62,7 @@ class Pod(ClusterCase):
         self.assertIn(monitor["podMetricsEndpoints"][0]["port"],
                       [port["name"] for port in container["ports"]])
 
-    def test_it_is_on_every_labelled_node(self) -> None:
+    def test_the_daemon_set_runs_on_every_labelled_node(self) -> None:
         """[R-POD-4]"""
         self.assertEqual(self.spec["nodeSelector"], {"lvmd.io/node": "true"})
         self.assertEqual(self.spec["tolerations"], [{"operator": "Exists"}])

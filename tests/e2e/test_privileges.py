@@ -15,7 +15,7 @@ class Privileges(Case):
         text = self.shell(f"cat /proc/{self.stage.reconciler.pid()}/status")
         return dict(line.split(":\t", 1) for line in text.splitlines() if ":\t" in line)
 
-    def test_it_has_none(self) -> None:
+    def test_reconciler_is_unprivileged(self) -> None:
         process = self.status()
         self.assertEqual(process["Name"], "lvmd-reconciler")
         self.assertEqual(process["Uid"].split(), [self.shell(f"id -u {USER}")] * 4)
@@ -25,10 +25,10 @@ class Privileges(Case):
         self.assertEqual(process["NoNewPrivs"], "1")
         self.assertIn(self.shell("getent group lvmd | cut -d: -f3"), process["Groups"].split())
 
-    def test_the_kernel_gives_it_no_huge_pages(self) -> None:
+    def test_the_reconciler_disables_transparent_huge_pages(self) -> None:
         self.assertEqual(self.status()["THP_enabled"], "0")
 
-    def test_the_group_lvmd_is_all_that_lets_it_in(self) -> None:
+    def test_the_group_lvmd_grants_access_to_the_socket(self) -> None:
         connect = ("python3 -c \"import socket; "
                    "socket.socket(socket.AF_UNIX).connect('/run/topolvm/lvmd.sock')\"")
         as_user = f"setpriv --reuid={USER} --regid={USER}"

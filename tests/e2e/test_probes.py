@@ -13,7 +13,7 @@ class Probes(Case):
         text, _, code = done.output.strip().rpartition("\n")
         return code, text
 
-    def test_ready_as_long_as_lvmd_is_there(self) -> None:
+    def test_ready_only_while_lvmd_runs(self) -> None:
         """[R-SERVE-1, R-SERVE-3, R-CLI-11]"""
         self.addCleanup(self.stage.machine.run, "systemctl start lvmd.socket lvmd.service",
                         check=True)

@@ -60,7 +60,7 @@ class Rights(ClusterCase):
         volume.create({"nodeName": node, "size": "1Gi"})
         return volume
 
-    def test_volumes_of_the_own_node(self) -> None:
+    def test_volumes_of_its_node_are_writable(self) -> None:
         """[R-RIGHT-1, R-RIGHT-2]"""
         for group in GROUPS:
             volume = self.on(HERE, group)
@@ -68,7 +68,7 @@ class Rights(ClusterCase):
                 with self.subTest(group=group, body=body):
                     self.assert_allowed(self.patch(path(volume, subresource), body))
 
-    def test_volumes_of_another_node(self) -> None:
+    def test_volumes_of_another_node_are_read_only(self) -> None:
         """[R-RIGHT-2]"""
         for group in GROUPS:
             volume = self.on(THERE, group)
@@ -81,7 +81,7 @@ class Rights(ClusterCase):
                         f'"{THERE}"')
             self.assertEqual(volume.read(), before)
 
-    def test_a_wish_is_not_the_reconcilers_to_change(self) -> None:
+    def test_a_volume_spec_is_read_only(self) -> None:
         """[R-RIGHT-2]"""
         self.assert_forbidden(self.patch(path(self.on(HERE)), {"spec": {"size": "2Gi"}}),
                               "may not change the spec of a LogicalVolume")
@@ -104,7 +104,7 @@ class Rights(ClusterCase):
             self.assert_allowed(self.patch(target, {"status": {"volumeID": "older", "code": 9}}))
             self.assert_forbidden(self.patch(target, {"status": {"volumeID": uid}}), "volumeID")
 
-    def test_the_volume_id_is_not_the_nodes_choice(self) -> None:
+    def test_the_volume_id_label_cannot_be_forged(self) -> None:
         """[R-RIGHT-2]"""
         def label(value: str | None) -> dict[str, Any]:
             return {"metadata": {"labels": {"lvmd.io/volume-id": value}}}
@@ -136,7 +136,7 @@ class Rights(ClusterCase):
                     self.assert_forbidden(self.patch(target, {"status": status}), "has succeeded")
             self.assert_allowed(self.patch(target, {"status": {"currentSize": "2Gi"}}))
 
-    def test_no_metadata_of_others(self) -> None:
+    def test_metadata_of_other_clients_is_read_only(self) -> None:
         """[R-RIGHT-2]"""
         volume = self.on(HERE)
         self.addCleanup(volume.set_finalizers)
@@ -162,7 +162,7 @@ class Rights(ClusterCase):
         self.assert_allowed(self.patch(path(volume), {"metadata": {
             "finalizers": ["example.com/kept", f"{GROUP}/logicalvolume"]}}))
 
-    def test_capacity_of_the_own_node(self) -> None:
+    def test_capacity_annotations_of_its_node_are_writable(self) -> None:
         """[R-RIGHT-3]"""
         self.plane.kubectl("annotate", "node", HERE, "example.com/kept=yes", "--overwrite")
         for value in ("1", "2", None):  # new, changed, removed
@@ -175,7 +175,7 @@ class Rights(ClusterCase):
                 self.assertEqual(annotations.get(LEGACY_CAPACITY), value)
                 self.assertEqual(annotations["example.com/kept"], "yes")
 
-    def test_nothing_else_of_the_own_node(self) -> None:
+    def test_other_fields_of_its_node_are_read_only(self) -> None:
         """[R-RIGHT-3]"""
         self.plane.kubectl("annotate", "node", HERE, "example.com/kept=yes", "--overwrite")
         for body in (
@@ -195,7 +195,7 @@ class Rights(ClusterCase):
                                       "may change only the annotations capacity.topolvm.io/* and "
                                       "capacity.topolvm.cybozu.com/* of a Node")
 
-    def test_nothing_of_another_node(self) -> None:
+    def test_other_nodes_are_read_only(self) -> None:
         """[R-RIGHT-3]"""
         self.assert_forbidden(
             self.patch(f"/api/v1/nodes/{THERE}", {"metadata": {"annotations": {CAPACITY: "1"}}}),
@@ -225,7 +225,7 @@ class Rights(ClusterCase):
             self.patch(f"/api/v1/nodes/{HERE}/status", {"status": {"phase": "Running"}}),
             "may change only the annotations")
 
-    def test_others_are_not_held_by_the_policy(self) -> None:
+    def test_other_users_are_exempt_from_the_policy(self) -> None:
         """[R-RIGHT-4]"""
         self.on(THERE).change(size="2Gi")
         self.plane.kubectl("label", "node", THERE, "example.com/label=yes", "--overwrite")
@@ -243,7 +243,7 @@ class Rights(ClusterCase):
         again = self.patch(f"{events}/{made['metadata']['name']}", {"count": 2})
         self.assertEqual(self.assert_allowed(again)["count"], 2)
 
-    def test_rights_are_these_and_no_others(self) -> None:
+    def test_rbac_grants_exactly_the_expected_permissions(self) -> None:
         """[R-RIGHT-1, R-KUBE-12]"""
         listed = self.plane.kubectl("auth", "can-i", "--list", "--no-headers", token=self.token)
         found = {}

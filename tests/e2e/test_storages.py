@@ -37,7 +37,7 @@ class Storages(OnlineCase):
         return dict(self.eventually(f"storage {name} is {phase}", attempt,
                                     lambda: json.dumps(self.online.read(name), indent=2)))
 
-    def test_one_that_can_be_used(self) -> None:
+    def test_a_usable_storage_is_ready(self) -> None:
         """[R-STORE-1, R-STORE-2, R-STORE-3, R-RIGHT-5]"""
         found = self.wait_for_phase(STORAGE, "Ready")
         self.assertEqual(status(found)["node"], NODE)
@@ -47,7 +47,7 @@ class Storages(OnlineCase):
         self.assertNotIn(".lvmd-check", left)
 
     @pytest.mark.long
-    def test_one_that_lvmd_refuses_until_it_is_put_right(self) -> None:
+    def test_storage_with_a_forbidden_path_fails_until_it_is_corrected(self) -> None:
         """[R-STORE-2, R-STORE-3]"""
         self.apply("elsewhere", path="/srv/elsewhere")
         self.assertIn("transfers.local-roots",
@@ -56,7 +56,7 @@ class Storages(OnlineCase):
         self.assertEqual(status(self.wait_for_phase("elsewhere", "Ready")).get("message", ""), "")
 
     @pytest.mark.long
-    def test_one_whose_secret_comes_later(self) -> None:
+    def test_storage_without_its_secret_fails_until_the_secret_exists(self) -> None:
         """[R-STORE-3, R-STORE-4]"""
         self.apply("locked", secret="late")
         self.assertIn(f"there is no Secret {NAMESPACE}/late",
@@ -69,7 +69,7 @@ class Storages(OnlineCase):
         self.wait_for_phase("locked", "Ready")
 
     @pytest.mark.long
-    def test_one_that_is_not_to_be_validated(self) -> None:
+    def test_storage_validation_can_be_disabled(self) -> None:
         """[R-STORE-1, R-STORE-10]"""
         self.apply("unchecked", validateOnCreate=False)
         self.apply("checked")

@@ -7,10 +7,10 @@ _ACCEPT = "`./dev lint --accept-interface` records what is new"
 
 
 class Interface(Check):
-    def test_nothing_of_the_list_is_missing(self) -> None:
+    def test_no_recorded_name_is_removed(self) -> None:
         self.assert_none(interface.missing(interface.read()), "clients rely on these")
 
-    def test_what_is_new_is_recorded(self) -> None:
+    def test_new_names_are_recorded(self) -> None:
         self.assert_none(interface.unrecorded(interface.read()), _ACCEPT)
 
     def test_each_kind_is_read(self) -> None:

@@ -129,7 +129,7 @@ class Tables(Check):
         self.assertEqual(modules.parse(SMALL_TABLE).reached("lvmd/server"),
                          {"lib/base", "lvmd/model", "gRPC", "fmt"})
 
-    def test_a_row_that_means_nothing_is_refused(self) -> None:
+    def test_an_invalid_row_is_rejected(self) -> None:
         for row in ("| base | fmt |", "| `lvmd/x` | `lvmd/nowhere` |", "| `lvmd/x` | boost |"):
             with self.subTest(row), self.assertRaises(modules.TableError):
                 modules.parse(SMALL_TABLE + row + "\n")

@@ -83,7 +83,7 @@ class Wire(Check):
         self.assertEqual(documented, methods(PROTO))
         self.assertEqual(PROTO.package, "proto")
 
-    def test_only_that_file_is_in_the_package(self) -> None:
+    def test_only_lvmd_proto_uses_the_package_of_topolvm(self) -> None:
         """[P-WIRE-6, P-WIRE-8]"""
         others = [file for file in files()
                   if file.suffix == ".proto" and file.name != "lvmd.proto"]
@@ -110,7 +110,7 @@ class WireReaders(Check):
                          [("P-MSG-1", "no field."), ("P-MSG-2", "one more.")])
         self.assertEqual(wire.fields_without_rule(proto), ["reserved 2;"])
 
-    def test_methods_are_read_from_both(self) -> None:
+    def test_methods_are_read_from_document_and_proto(self) -> None:
         document = "| P-WIRE-4 | `proto.S`: `A(X) → Y` and `B(X) → stream Y`. |\n"
         proto = "service S {\n  rpc A(X) returns (Y);\n  rpc B(X) returns (stream Y);\n}\n"
         self.assertEqual(wire.document_methods(document), {"S.A(X) Y", "S.B(X) stream Y"})

@@ -27,7 +27,7 @@ def test_the_removal_of_a_snapshot_relieves_a_full_pool(host: PoolHost, erase: s
 
 
 @pytest.mark.parametrize("erase", ["zero", "discard"])
-def test_the_erasure_of_a_thin_volume_follows_its_data(host: PoolHost, erase: str) -> None:
+def test_thin_erasure_skips_unallocated_space(host: PoolHost, erase: str) -> None:
     """At this rate, the discard of a terabyte would take hours. [P-ERASE-3]"""
     host.reconfigure(CLASSES.replace("thin, erase: zero", f"thin, erase: {erase}, erase-rate-mib: 1"))
     for name, size in (("empty", "1Ti"), ("sparse", "1Ti"), ("full", "100Mi")):

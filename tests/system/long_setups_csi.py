@@ -170,7 +170,7 @@ def test_a_volume_of_topolvm_on_used_extents_is_formatted(node: CsiNode, fs_type
 
 
 @pytest.mark.parametrize("earlier", ["ext4", "ext4 -b 2048", "xfs", "btrfs"])
-def test_the_remains_of_a_file_system_are_left_to_a_person(node: CsiNode, earlier: str) -> None:
+def test_remains_of_a_file_system_must_be_wiped_by_hand(node: CsiNode, earlier: str) -> None:
     """[P-MOUNT-25]: they cannot be told from the volume's own, damaged one."""
     name = _of_topolvm(node, f"blkdiscard -z /dev/vg_a/old && mkfs.{earlier} -q /dev/vg_a/old")
     refused = node.stage(name)

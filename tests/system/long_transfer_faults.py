@@ -73,7 +73,7 @@ class Causes(FaultCase):
             self.assert_failed(self.node.end(started, 300), code, "RepositoryUnreachable",
                                "certificate", transient=False)
 
-    def test_nobody_answers(self) -> None:
+    def test_repository_is_unreachable(self) -> None:
         """[P-XFER-12, P-XFER-14, P-XFER-20]"""
         keys = {"access_key_id": "AKIDOFNOBODY", "secret_access_key": "of-nobody"}
         for location in ("rest:http://127.0.0.1:9/r/", "rest:http://nobody.invalid/r/",
@@ -165,7 +165,7 @@ class Causes(FaultCase):
         self.assert_failed(ended, "VerificationFailed", "RepositoryDamaged")
         self.assertEqual(ended["verification"]["result"], "RESULT_DIFFERS", ended)
 
-    def test_no_more_than_so_many_at_a_time(self) -> None:
+    def test_concurrent_transfers_are_limited(self) -> None:
         """[P-XFER-16]"""
         store = self.s3()
         with SlowRelay(self.node, store.port, _RATE) as relay:
@@ -205,7 +205,7 @@ class Interruptions(FaultCase):
     def fast(self, name: str) -> Target:
         return remote(self.store, name)
 
-    def test_start_again_while_it_runs_joins_it(self) -> None:
+    def test_repeated_start_returns_the_running_transfer(self) -> None:
         """[P-XFER-1]"""
         target, identity = self.slow("joined"), new_id()
         self.node.await_copying(self.back_up(target, identity))
@@ -217,7 +217,7 @@ class Interruptions(FaultCase):
         self.node.succeed(again)
         self.assertEqual(len(self.node.snapshots(self.fast("joined"))), 1)
 
-    def test_watch_tells_of_each_step_once_a_second_at_most(self) -> None:
+    def test_watch_reports_increasing_progress(self) -> None:
         """[P-XFER-14]"""
         started = self.back_up(self.slow("watched"))
         request = {"operation": "OPERATION_BACKUP", "id": started.response["id"]}
@@ -230,7 +230,7 @@ class Interruptions(FaultCase):
         self.assertGreaterEqual(len(set(done)), 3, done)
         self.assertEqual(done[-1], int(watched.response["progress"]["total_bytes"]))
 
-    def test_a_cancelled_one_ends_within_10_seconds_and_leaves_nothing(self) -> None:
+    def test_a_cancelled_backup_ends_within_10_seconds_and_leaves_nothing(self) -> None:
         """[P-XFER-15, P-XFER-6]"""
         started = self.back_up(self.slow("cancelled"))
         transfer = self.node.await_copying(started, 1)
@@ -246,7 +246,7 @@ class Interruptions(FaultCase):
                                                "id": transfer["id"]})
         self.assertEqual((again.code, again.response["phase"]), ("OK", "PHASE_CANCELLED"))
 
-    def test_a_killed_mover_is_known_within_2_seconds_and_the_same_again_succeeds(self) -> None:
+    def test_a_killed_mover_is_reported_within_2_seconds_and_a_retry_succeeds(self) -> None:
         """[P-XFER-3, P-XFER-6, P-XFER-13, P-XFER-1]"""
         target, identity = self.slow("killed"), new_id()
         started = self.back_up(target, identity)

@@ -50,7 +50,7 @@ class Kills(TransferCase):
             self.assertTrue(ended["error"]["transient"])
         raise AssertionError(f"{_MOST_KILLS} kills, and it has not ended: {steps}")
 
-    def test_the_mover_at_each_moment(self) -> None:
+    def test_the_mover_is_killed_at_each_moment(self) -> None:
         """[P-XFER-1, P-XFER-3, P-XFER-6, P-XFER-8, P-XFER-9, P-XFER-11, P-XFER-13]"""
         target, backup = local("killed"), new_id()
         self.kill_at_each_moment(
@@ -75,7 +75,7 @@ class Kills(TransferCase):
         self.assertEqual(self.node.snapshots(target), [])
         self.assert_nothing_left(target)
 
-    def test_lvmd_at_each_moment_of_the_start(self) -> None:
+    def test_lvmd_is_killed_at_each_moment_of_the_start(self) -> None:
         """[P-XFER-1, P-XFER-3]"""
         target, refused = local("lvmd-killed"), 0
         for kill in range(12):

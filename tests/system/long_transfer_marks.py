@@ -173,7 +173,7 @@ class Crashes(RestoreCase):
         self.assertEqual(ended["attempt"], 1)
         self.assert_restored(name, identity)
 
-    def test_half_of_it_is_restored(self) -> None:
+    def test_interrupted_restore_can_be_retried(self) -> None:
         """[P-XFER-9, P-XFER-21]"""
         for lost in (False, True):
             with self.subTest(record_lost=lost):
@@ -240,7 +240,7 @@ class Crashes(RestoreCase):
                 else:
                     self.node.shell(f"cmp /dev/vg_a/raw-snap /dev/vg_a/{name}")
 
-    def test_a_cancelled_restore_can_be_begun_anew_and_no_other_can_take_its_place(self) -> None:
+    def test_a_cancelled_restore_can_be_retried_only_with_the_same_id(self) -> None:
         """[P-XFER-15, P-XFER-21, P-TAG-6]"""
         node, name, identity = self.node, self.volume(), new_id()
         started = self.restore(name, identity)

@@ -73,11 +73,11 @@ class Secrets(TransferCase):
         self.node.run("prlimit --core=unlimited bash -c 'kill -SEGV $$'")
         self.node.shell("ls /srv/cores/core.bash.* && rm /srv/cores/core.bash.*")
 
-    def test_by_s3(self) -> None:
+    def test_backup_to_s3_leaks_no_secret(self) -> None:
         """[P-XFER-5, P-XFER-12]"""
         self.check(self.s3(), "secrets")
 
-    def test_over_rest(self) -> None:
+    def test_backup_to_the_rest_server_leaks_no_secret(self) -> None:
         """[P-XFER-5, P-XFER-12]"""
         self.check(self.rest(), "secrets")
 

@@ -58,7 +58,7 @@ class Repository(RepositoryCase):
         self.assertEqual(len(self.node.snapshots(target)), 2)
         self.node.unmount("again")
 
-    def test_blocks_are_where_they_were_and_holes_are_holes(self) -> None:
+    def test_block_restore_preserves_offsets_and_holes(self) -> None:
         """[P-XFER-7, P-XFER-8, P-XFER-9, P-XFER-10]"""
         node, target = self.node, local("blocks")
         node.make("raw", 128)
@@ -141,7 +141,7 @@ class Waiting(TransferCase):
         return self.node.end(self.node.start("StartBackup", target, identity, name="data-snap",
                                              device_class="thin"))
 
-    def test_nothing_moves_for_10_minutes(self) -> None:
+    def test_a_backup_without_progress_fails_after_10_minutes(self) -> None:
         """[P-XFER-14]"""
         store = self.s3()
         with SlowRelay(self.node, store.port, 1 << 20) as relay:
@@ -156,7 +156,7 @@ class Waiting(TransferCase):
         self.assert_nothing_left(None, "vg_a/data-snap")
         self.assertEqual(self.back_up(remote(store, "stalled"))["phase"], "PHASE_SUCCEEDED")
 
-    def test_somebody_elses_lock_is_waited_for_and_then_named(self) -> None:
+    def test_a_deletion_times_out_on_the_lock_of_another_host(self) -> None:
         """[P-XFER-13]"""
         target = local("locked")
         self.assertEqual(self.back_up(target)["phase"], "PHASE_SUCCEEDED")

@@ -69,7 +69,7 @@ class DirectoryStore(unittest.TestCase):
         self.eventually("grep -q 'currentSize: 64Mi' /run/case/state/grows.status.yaml")
         self.assertEqual(self.node.shell(blocks), before)
 
-    def test_while_removals_wait_the_log_and_the_folders_status_say_so(self) -> None:
+    def test_postponed_removals_show_in_the_log_and_the_directory_status(self) -> None:
         """[R-DEL-2, R-DEL-6, R-STAT-4, R-STAT-5]"""
         self.put("waits")
         self.eventually("grep -q 'currentSize: 8Mi' /run/case/state/waits.status.yaml")

@@ -254,7 +254,7 @@ class Isolation(unittest.TestCase):
         workers = self.node.shell("pgrep -fc '^/usr/lib/lvmd/lvmd-worker vg_h' || true")
         self.assertEqual(workers, "1")
 
-    def test_a_command_that_is_slow_is_named(self) -> None:
+    def test_a_command_that_is_slow_shows_in_health(self) -> None:
         """[P-HEALTH-8]"""
         self.node.must("CreateLV", name="iso", device_class="hangs", size_bytes=8 * MIB)
         linear = self.node.shell("dmsetup table slow")

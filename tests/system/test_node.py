@@ -48,7 +48,7 @@ class Start(NodeCase):
             self.assertTrue(answer.ok, answer)
 
     @pytest.mark.long
-    def test_a_hangup_ends_nothing(self) -> None:
+    def test_a_sighup_does_not_stop_lvmd(self) -> None:
         """[P-STOP-3]"""
         pid = "systemctl show --value --property MainPID lvmd.service"
         before = self.node.shell(pid)
@@ -56,7 +56,7 @@ class Start(NodeCase):
         self.assertEqual(self.node.shell(pid), before)
         self.node.must("GetFreeBytes", device_class="thick")
 
-    def test_by_hand_it_makes_both_sockets_and_goes_on_sigterm(self) -> None:
+    def test_direct_start_creates_both_sockets_and_sigterm_stops_lvmd(self) -> None:
         """[P-SOCK-3, P-SOCK-8, P-CLI-1, P-CFG-6]"""
         said = self.node.shell(
             _START + "stat -c '%n %a %U %G' own/*.sock; kill -TERM $pid; wait $pid; echo end $?")
@@ -65,7 +65,7 @@ class Start(NodeCase):
         self.assertTrue(said.endswith("end 0"), said)
 
     @pytest.mark.long
-    def test_a_dead_ones_socket_is_replaced_and_a_live_ones_is_not(self) -> None:
+    def test_a_dead_socket_is_replaced_and_a_listening_one_is_not(self) -> None:
         """[P-SOCK-8, P-CLI-7]"""
         self.node.shell(_START + "kill -KILL $pid; wait $pid; sleep 1; [ -S own/lvmd.sock ]")
         said = self.node.shell(
@@ -92,7 +92,7 @@ class Start(NodeCase):
         self.assertNotIn(code, (0, 124), said)
         self.assertIn("nobody-has-it", said)
 
-    def test_a_wrong_configuration_stops_the_start_with_its_place(self) -> None:
+    def test_a_wrong_configuration_stops_the_start_and_names_the_line(self) -> None:
         """[P-CFG-2, P-CLI-7]"""
         self.node.write("/run/case/by_hand.yaml", _BY_HAND + "strict: perhaps\n")
         code, said = self.node.run("timeout 20 lvmd --config /run/case/by_hand.yaml 2>&1")
@@ -185,7 +185,7 @@ class Upgrade(NodeCase):
         return {child: self.node.shell(f"stat -L -c %i /proc/$(pgrep -x {child})/exe")
                 for child in self.CHILDREN}
 
-    def test_children_are_of_the_files_that_lvmd_was_started_with(self) -> None:
+    def test_children_run_the_old_binaries_until_lvmd_restarts(self) -> None:
         """[P-RUN-22]: files are replaced one by one, as by a package, and children are killed in
         between."""
         before = self._inodes()
@@ -230,14 +230,14 @@ class CommandLine(NodeCase):
         self.assertEqual(code, 1)
         self.assertIn("/run/case/odd.yaml:3: no-such-key: ", said)
 
-    def test_health_tells_the_whole_and_each_group(self) -> None:
+    def test_health_reports_the_daemon_and_each_volume_group(self) -> None:
         """[P-CLI-4, P-HEALTH-1]"""
         code, said = self.node.run("lvmd health")
         self.assertEqual(code, 0, said)
         self.assertEqual(len(said.splitlines()), 2, said)
         self.assertIn("vg_n", said)
 
-    def test_health_without_lvmd_is_1_and_says_why(self) -> None:
+    def test_health_without_lvmd_exits_with_1_and_names_the_socket(self) -> None:
         """[P-CLI-4]"""
         self.node.write("/run/case/nobody.yaml", _BY_HAND.replace("own", "nobody"))
         code, said = self.node.run("timeout 10 lvmd health --config /run/case/nobody.yaml 2>&1")
@@ -295,7 +295,7 @@ class Data(NodeCase):
         # Both are rounded up to the same size, so the request is the same [P-SIZE-5].
         self.node.must("CreateLV", name="tagged", device_class="thick", size_bytes=6 * MIB)
 
-    def test_what_lvm_cannot_do_is_internal_with_its_words_and_is_undone(self) -> None:
+    def test_when_lvm_fails_the_call_returns_internal_and_is_rolled_back(self) -> None:
         """[P-CODE-10, P-ORDER-2]: device-mapper already has a device of the new volume's name."""
         self.node.shell("dmsetup create vg_n-clash --table '0 8 zero'")
         try:
@@ -310,7 +310,7 @@ class Data(NodeCase):
             self.node.shell("dmsetup remove vg_n-clash")
         self.node.must("CreateLV", name="clash", device_class="thick", size_bytes=8 * MIB)
 
-    def test_words_that_lvm_refuses_do_not_reach_the_next_volume(self) -> None:
+    def test_wrong_lvcreate_arguments_do_not_affect_the_next_volume(self) -> None:
         """[P-TAG-1, P-TAG-2, P-CODE-10]"""
         for name in ("after1", "after2"):
             answer = self.node.call("CreateLV", name="refused", device_class="thick",

@@ -49,7 +49,7 @@ class TenantBytes(unittest.TestCase):
     def setUp(self) -> None:
         self.node.await_health("vg_a: SERVING")
 
-    def test_a_label_of_the_host(self) -> None:
+    def test_a_label_in_a_volume_is_hidden_from_udev(self) -> None:
         """[P-STATE-12]"""
         before = host_state(self.node)
         name = self.node.claim("ext4_boot")
@@ -77,7 +77,7 @@ class TenantBytes(unittest.TestCase):
         self.node.make("new", 4, "absent")
         self.node.must("RemoveLV", name="new", device_class="absent")
 
-    def test_groups_in_volumes(self) -> None:
+    def test_groups_inside_volumes_are_ignored(self) -> None:
         """[P-STATE-10]"""
         for image in ("lvm_same_name", "lvm_absent_name"):
             self.node.publish(self.node.claim(image))

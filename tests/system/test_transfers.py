@@ -33,7 +33,7 @@ class Trees(TreeCase):
 class Repository(RepositoryCase):
     """More: long_transfers.py."""
 
-    def test_the_same_start_again_stores_nothing_twice_also_without_records(self) -> None:
+    def test_a_repeated_backup_is_idempotent_even_without_its_record(self) -> None:
         """[P-XFER-1, P-XFER-8]"""
         node, target, identity = self.node, local("twice"), new_id()
         node.source("twice", "ext4", 512, hole_mib=1)
@@ -55,7 +55,7 @@ class Repository(RepositoryCase):
 
 @pytest.mark.long
 class TemporaryFiles(TransferCase):
-    def test_they_are_in_memory(self) -> None:
+    def test_temporary_files_of_restic_are_on_a_tmpfs(self) -> None:
         """[P-XFER-19]"""
         node, store = self.node, self.s3()
         node.make("staged", 64)
@@ -89,7 +89,7 @@ class Checks(TransferCase):
     def stored(self, folder: str) -> str:
         return self.node.shell(f"find {folder} -mindepth 1 | sort")
 
-    def test_a_store_is_let_in_to_and_nothing_is_written(self) -> None:
+    def test_a_successful_check_writes_nothing(self) -> None:
         """[P-XFER-20]"""
         for store in (self.s3(), self.rest()):
             with self.subTest(store.unit):
@@ -103,7 +103,7 @@ class Checks(TransferCase):
         self.assertEqual(ended["phase"], "PHASE_SUCCEEDED", ended)
         self.assertEqual(self.node.run("ls -d /var/lib/lvmd/repositories/never-made")[0], 2)
 
-    def test_a_key_or_a_user_that_is_not_let_in(self) -> None:
+    def test_a_check_reports_wrong_credentials(self) -> None:
         """[P-XFER-12, P-XFER-14, P-XFER-20]"""
         target = remote(self.s3(), "key")
         for wrong in ({"secret_access_key": "wrong"}, {"access_key_id": "NOBODY"}):
@@ -131,7 +131,7 @@ class Checks(TransferCase):
         self.assertNotIn("nowhere", self.stored(store.folder))
 
     @pytest.mark.long
-    def test_a_repository_has_its_password(self) -> None:
+    def test_a_check_verifies_the_repository_password(self) -> None:
         """[P-XFER-20]"""
         node, target, identity = self.node, local("checked"), new_id()
         node.make("checked", 16)
@@ -174,7 +174,7 @@ class Refusals(TransferCase):
         self.refused("NOT_FOUND", "nobody", local("r"), name="nobody")
         self.refused("NOT_FOUND", "nothing", local("r"), device_class="nothing")
 
-    def test_an_id_that_cannot_be_a_name(self) -> None:
+    def test_an_invalid_id(self) -> None:
         """[P-XFER-1]"""
         for identity in ("-a", ".a", "a/b", "a" * 65, "ä", "a b"):
             with self.subTest(identity):
@@ -199,7 +199,7 @@ class Refusals(TransferCase):
         self.assertEqual(self.node.shell("ls -A /srv/elsewhere"), "")
         self.node.shell("rm /var/lib/lvmd/repositories/link")
 
-    def test_a_transfer_that_nobody_began(self) -> None:
+    def test_a_transfer_that_does_not_exist(self) -> None:
         """[P-XFER-2]"""
         for method in ("Get", "Watch", "Cancel"):
             with self.subTest(method):

@@ -37,7 +37,7 @@ class WriteLog(unittest.TestCase):
         self.assertEqual([one.target for one in found], [1024, 0, 1024, 0, 0])
         self.assertEqual([one.is_durable for one in found], [False, False, True, False, False])
 
-    def test_what_is_applied(self) -> None:
+    def test_only_entries_in_the_range_are_applied(self) -> None:
         for end, expected in ((2, b"a"), (3, b"b"), (4, b"b")):
             write_log.apply(self.log.fileno(), self.target.fileno(), 0, end)
             self.assertEqual(os.pread(self.target.fileno(), 2 * _SECTOR, _SECTOR),
@@ -45,7 +45,7 @@ class WriteLog(unittest.TestCase):
         write_log.apply(self.log.fileno(), self.target.fileno(), 4, 5)
         self.assertEqual(os.pread(self.target.fileno(), 1, 0), b"c")
 
-    def test_another_disk_is_refused(self) -> None:
+    def test_a_wrong_magic_number_is_rejected(self) -> None:
         os.pwrite(self.log.fileno(), log_of(magic=7), 0)
         with self.assertRaises(write_log.NotALog):
             list(write_log.entries(self.log.fileno()))

@@ -37,7 +37,7 @@ class ReportReaderTest(unittest.TestCase):
         self.assertEqual((good.problem, dies.name), ("", "dies"))
         self.assertIn("exit code 6", dies.problem)
 
-    def test_what_is_no_report_has_no_cases(self) -> None:
+    def test_an_invalid_report_has_no_cases(self) -> None:
         self.assertEqual(read("Segmentation fault"), [])
 
 

@@ -28,7 +28,7 @@ class SourcesTest(unittest.TestCase):
 
 
 class VariablesTest(unittest.TestCase):
-    def test_only_the_way_to_the_network_is_taken(self) -> None:
+    def test_only_proxy_and_certificate_variables_are_inherited(self) -> None:
         host = {
             "https_proxy": "http://proxy.example:3128",
             "NO_PROXY": "localhost",

@@ -26,7 +26,7 @@ def tree(*paths: str) -> Tree:
 
 
 class Layers(unittest.TestCase):
-    def test_order_of_adding_means_nothing(self) -> None:
+    def test_the_layer_does_not_depend_on_insertion_order(self) -> None:
         self.assertEqual(tree("/a/b", "/c").tar(7), tree("/c", "/a/b").tar(7))
 
     def test_folders_come_before_what_is_in_them(self) -> None:
@@ -68,7 +68,7 @@ class Archives(unittest.TestCase):
         self.assertEqual(config["config"], DESCRIPTION.config)
         self.assertEqual(config["created"], "1970-01-01T00:00:07Z")
 
-    def test_the_same_again(self) -> None:
+    def test_the_archive_is_reproducible(self) -> None:
         self.assertEqual(oci.archive(tree("/a").tar(7), DESCRIPTION),
                          oci.archive(tree("/a").tar(7), DESCRIPTION))
 
@@ -85,6 +85,6 @@ class Libraries(unittest.TestCase):
         with self.assertRaisesRegex(ImageError, "a needs libnot.so.1"):
             libraries.parse("\tlibnot.so.1 => not found\n", "a")
 
-    def test_what_is_not_understood_is_refused(self) -> None:
+    def test_unknown_output_of_ldd_is_an_error(self) -> None:
         with self.assertRaisesRegex(ImageError, "not a dynamic executable"):
             libraries.parse("\tnot a dynamic executable\n", "a")

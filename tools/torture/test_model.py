@@ -104,7 +104,7 @@ class Answers(unittest.TestCase):
     def replay(self, plan: list[Operation], *journal: list[Entry]) -> list[str]:
         return kinds(self.model.replay(plan, [entry for part in journal for entry in part]))
 
-    def test_an_ok_has_happened(self) -> None:
+    def test_a_volume_exists_after_a_successful_creation(self) -> None:
         self.assertEqual(self.replay([create()], made()), [])
         self.assertTrue(self.model.volumes["x"].surely_there)
 
@@ -112,15 +112,15 @@ class Answers(unittest.TestCase):
         self.assertEqual(self.replay([create()], answered(0, "RESOURCE_EXHAUSTED")), [])
         self.assertEqual(self.model.present(), [])
 
-    def test_a_lost_answer_is_either(self) -> None:
+    def test_a_lost_response_permits_both_outcomes(self) -> None:
         self.replay([create()], [asked(0)])
         self.assertEqual(self.model.volumes["x"].there, {True, False})
 
-    def test_a_lost_answer_is_settled_by_the_next(self) -> None:
+    def test_a_retry_decides_the_outcome_of_a_lost_response(self) -> None:
         self.replay([create()], answered(0, "UNAVAILABLE", final=False), made())
         self.assertTrue(self.model.volumes["x"].surely_there)
 
-    def test_what_was_not_begun_is_not_there(self) -> None:
+    def test_an_unsent_request_creates_no_volume(self) -> None:
         self.replay([create(), create(1, "y")], made())
         self.assertNotIn("y", self.model.volumes)
 
@@ -159,7 +159,7 @@ class Contents(unittest.TestCase):
     def findings(self, name: str, content: str) -> list[str]:
         return kinds(list(content_findings(self.model.volumes[name], 0, {content: 16})))
 
-    def test_what_was_written_last_is_there(self) -> None:
+    def test_a_volume_must_contain_the_last_write(self) -> None:
         self.model.replay([create(), write(1, 1), write(2, 2)], made() + wrote(1) + wrote(2))
         self.assertEqual(self.findings("x", "x.1.0/2"), [])
         self.assertEqual(self.findings("x", "x.1.0/1"), ["wrong"])
@@ -199,7 +199,7 @@ class Agreement(unittest.TestCase):
     def judged(self, *rows: dict[str, Any], **changes: Any) -> list[str]:
         return kinds(agreement.findings(self.model, facts(*rows, **changes)))
 
-    def test_all_is_well(self) -> None:
+    def test_a_consistent_state_has_no_findings(self) -> None:
         self.assertEqual(self.judged(row()), [])
 
     def test_a_volume_that_is_gone(self) -> None:
@@ -218,12 +218,12 @@ class Agreement(unittest.TestCase):
             with self.subTest(change):
                 self.assertIn("wrong", self.judged(row() | change))
 
-    def test_another_list_than_lvms(self) -> None:
+    def test_a_volume_list_that_differs_from_lvm_is_wrong(self) -> None:
         told = facts(row(size=SIZE)).told
         told["thin-a"]["volumes"]["x"]["size"] += EXTENT
         self.assertEqual(self.judged(row(), told=told), ["wrong"])
 
-    def test_another_number_than_lvms(self) -> None:
+    def test_free_space_that_differs_from_lvm_is_wrong(self) -> None:
         told = facts(row()).told
         told["thin-b"]["free_bytes"] -= 1
         self.assertEqual(self.judged(row(), told=told), ["wrong"])
@@ -256,7 +256,7 @@ class Turns(unittest.TestCase):
         a_round = max(fault.times / fault.wanted for fault in ALL.values())
         self.assertLessEqual(max(shares) - min(shares), a_round)
 
-    def test_a_kind_by_its_name_or_its_beginning(self) -> None:
+    def test_faults_are_selected_by_name_or_prefix(self) -> None:
         self.assertEqual([fault.name for fault in chosen("kill-all,stop-server")],
                          ["kill-all", "stop-server"])
         self.assertIn("kill-worker", [fault.name for fault in chosen("kill")])
@@ -264,7 +264,7 @@ class Turns(unittest.TestCase):
 
 
 class Results(unittest.TestCase):
-    def test_the_file_has_what_the_table_has(self) -> None:
+    def test_the_json_result_matches_the_table(self) -> None:
         tally = Tally("1", rounds=1)
         tally.answers["OK"] += 2
         tally.kinds["kill"] = Kind("by hand", injected=3)
@@ -280,12 +280,12 @@ class Results(unittest.TestCase):
 
 
 class Plans(unittest.TestCase):
-    def test_a_seed_repeats_it(self) -> None:
+    def test_the_same_seed_gives_the_same_plan(self) -> None:
         first, again, other = (Planner(seed).plan(1, Model()) for seed in ("1", "1", "2"))
         self.assertEqual(first, again)
         self.assertNotEqual(first, other)
 
-    def test_it_has_all_kinds_of_requests(self) -> None:
+    def test_a_plan_has_all_kinds_of_requests(self) -> None:
         plan = Planner("1").plan(1, Model())
         self.assertEqual({operation["do"] for operation in plan},
                          {"create", "snapshot", "resize", "remove", "list", "write", "read"})

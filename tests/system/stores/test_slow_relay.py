@@ -20,7 +20,7 @@ def _free_port() -> int:
 
 
 class Relay(unittest.TestCase):
-    def test_both_ways_arrive_whole(self) -> None:
+    def test_data_is_relayed_in_both_directions(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as upstream:
             port = _free_port()
             program = subprocess.Popen(
@@ -51,7 +51,7 @@ class Relay(unittest.TestCase):
 
 
 class Gate(unittest.TestCase):
-    def test_bytes_wait_for_those_before_them(self) -> None:
+    def test_the_rate_limit_accumulates_delays(self) -> None:
         waits: list[float] = []
 
         async def run() -> None:

@@ -22,7 +22,7 @@ FILE = Entry("file", 0o644, 1, 2, 3, 4, "abc", attributes={"user.a": b"1"}, allo
 
 
 class Entries(unittest.TestCase):
-    def test_a_difference_in_any_field_is_told_with_both_values(self) -> None:
+    def test_a_difference_in_any_field_is_reported_with_both_values(self) -> None:
         changes = {"kind": "folder", "mode": 0o755, "uid": 9, "gid": 9, "mtime_ns": 4, "size": 5,
                    "content": "xyz", "target": b"t", "device": (1, 3),
                    "attributes": {"user.a": b"2"}, "names": frozenset((b"a", b"b")),
@@ -36,7 +36,7 @@ class Entries(unittest.TestCase):
                 self.assertTrue(found[0].startswith("'f': "))
         self.assertEqual(differences({b"f": FILE}, {b"f": FILE}), [])
 
-    def test_a_name_that_is_missing_or_too_much(self) -> None:
+    def test_a_missing_or_extra_file(self) -> None:
         self.assertEqual(differences({b"a": FILE, b"b": FILE}, {b"b": FILE, b"c": FILE}),
                          ["'a': missing", "'c': too much"])
 
@@ -116,7 +116,7 @@ class Trees(unittest.TestCase):
 
         self.differs(change, "a folder, not a fifo")
 
-    def test_a_nanosecond(self) -> None:
+    def test_mtime_is_compared_in_nanoseconds(self) -> None:
         os.utime(self.right / "symlink", ns=(7, 1_000_000_008), follow_symlinks=False)
         self.assertEqual(differences(walk(self.left), walk(self.right)),
                          ["'symlink': mtime_ns is 1000000008, not 1000000007"])
@@ -135,12 +135,12 @@ class Trees(unittest.TestCase):
         os.utime(self.right, ns=(7, 1_000_000_007))
         self.assertEqual(differences(walk(self.left, ("fifo",)), walk(self.right, ("fifo",))), [])
 
-    def test_the_folder_of_mke2fs_is_nobodys(self) -> None:
+    def test_lost_and_found_is_ignored(self) -> None:
         (self.right / "lost+found").mkdir()
         os.utime(self.right, ns=(7, 1_000_000_007))
         self.assertEqual(differences(walk(self.left), walk(self.right)), [])
 
-    def test_a_hole_has_the_content_of_written_zeros_and_a_moved_byte_is_another(self) -> None:
+    def test_a_hole_equals_zeros_but_a_moved_byte_differs(self) -> None:
         def written(path: Path, place: int, whole: bool) -> Entry:
             with path.open("wb") as file:
                 file.truncate(3 * MIB)
@@ -157,7 +157,7 @@ class Trees(unittest.TestCase):
         moved = written(self.right / "other", 2 * MIB + 1, whole=False)
         self.assertNotEqual(hole.content, moved.content)
 
-    def test_islands_close_to_each_other_have_the_content_of_one(self) -> None:
+    def test_a_small_hole_between_extents_equals_zeros(self) -> None:
         for root, between in ((self.left, None), (self.right, bytes(24 << 10))):
             with (root / "other").open("wb") as file:
                 file.write(b"x" * 4096)
@@ -169,7 +169,7 @@ class Trees(unittest.TestCase):
         left, right = (walk(root)[b"other"] for root in (self.left, self.right))
         self.assertEqual((left.content, left.size), (right.content, right.size))
 
-    def test_the_program_tells_by_its_exit_code(self) -> None:
+    def test_the_exit_code_reports_a_difference(self) -> None:
         def run() -> subprocess.CompletedProcess[str]:
             return subprocess.run([sys.executable, compare.__file__, self.left, self.right],
                                   capture_output=True, text=True, check=False)

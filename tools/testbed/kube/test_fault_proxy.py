@@ -166,7 +166,7 @@ class Unharmed(ProxyCase):
             self.assertIs(client.sock, connection)
         self.assertEqual(client.sock.selected_alpn_protocol(), "http/1.1")
 
-    def test_a_watch_comes_as_it_is_told(self) -> None:
+    def test_watch_events_are_forwarded_without_buffering(self) -> None:
         client = self.start(Always())
         answer = ask(client, WATCH)
         for event in EVENTS:
@@ -176,7 +176,7 @@ class Unharmed(ProxyCase):
         self.assertEqual(answer.read(), b"")
         self.assertEqual(ask(client, LIST).read(), BODY)
 
-    def test_a_watch_is_as_short_as_wished(self) -> None:
+    def test_the_proxy_shortens_the_timeout_of_a_watch(self) -> None:
         self.api.events.put(None)
         self.assertEqual(ask(self.start(Always(), watch_seconds=3), WATCH).read(), b"")
         self.assertEqual(self.api.asked[0][1], WATCH.path.replace("=300", "=3"))
@@ -190,7 +190,7 @@ class Unharmed(ProxyCase):
             self.api.events.put(EVENTS[0])  # the server detects it when it writes
         self.assertTrue(self.api.watch_ended.is_set())
 
-    def test_a_server_that_breaks_off_is_no_proper_end(self) -> None:
+    def test_an_aborted_upstream_watch_is_aborted_for_the_client(self) -> None:
         answer = ask(self.start(Always()), WATCH)
         self.api.events.put(EVENTS[0])
         self.api.events.put(BREAK_OFF)
@@ -253,7 +253,7 @@ class Harmed(ProxyCase):
         self.assertEqual(ask(self.start(Always(Fault(Kind.DUPLICATE))), PATCH, b"{}").read(), BODY)
         self.assertEqual(self.api.asked, [("PATCH", PATCH.path, b"{}")] * 2)
 
-    def test_answers_that_the_server_never_gave(self) -> None:
+    def test_injected_error_responses(self) -> None:
         for kind in (Kind.CONFLICT, Kind.GONE, Kind.TOO_MANY, Kind.BROKEN):
             with self.subTest(kind):
                 client = self.start(Always(Fault(kind)))
@@ -332,7 +332,7 @@ class HarmedWatch(ProxyCase):
             begin = time.monotonic()
         self.assertLess(time.monotonic() - begin, _SECONDS)
 
-    def test_what_is_switched_off_meanwhile_does_not_happen(self) -> None:
+    def test_disabling_faults_cancels_a_pending_fault(self) -> None:
         faults = Faults(1, {Kind.CUT_EVENT: 1.0})
         client = self.start(faults)
         client.request("GET", WATCH.path)
@@ -356,7 +356,7 @@ class Chances(unittest.TestCase):
                     counted[request.sort, fault.kind] += 1
         return counted
 
-    def test_sorts(self) -> None:
+    def test_requests_are_classified_as_read_write_or_watch(self) -> None:
         self.assertEqual([request.sort for request in self.REQUESTS],
                          [Sort.READ, Sort.WRITE, Sort.WATCH])
         self.assertEqual(Request("GET", "/a?watch=false&watch=1").sort, Sort.WATCH)
@@ -383,7 +383,7 @@ class Chances(unittest.TestCase):
         self.assertEqual(made[0], made[1])
         self.assertNotEqual(made[0], made[2])
 
-    def test_nothing_while_switched_off(self) -> None:
+    def test_no_fault_is_injected_while_disabled(self) -> None:
         faults = Faults(7, dict.fromkeys(Kind, 0.05))
         faults.switch(False)
         self.assertFalse(self.play(faults, 100))

@@ -29,7 +29,7 @@ class Relay(unittest.TestCase):
             source.sendall(b"words")
             self.assertEqual(target.recv(100), b"words")
 
-    def test_silence_is_for_the_connections_that_there_are(self) -> None:
+    def test_silence_affects_only_existing_connections(self) -> None:
         client, server = self.connected()
         self.assert_passes(client, server)
         self.relay.go_silent()
@@ -43,7 +43,7 @@ class Relay(unittest.TestCase):
             client.recv(100)
         self.assert_passes(*self.connected())
 
-    def test_a_cut_ends_the_connections_that_there_are(self) -> None:
+    def test_a_cut_closes_existing_connections(self) -> None:
         client, server = self.connected()
         self.relay.cut()
         self.assertEqual(client.recv(100), b"")

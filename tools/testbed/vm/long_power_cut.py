@@ -7,7 +7,7 @@ from .test_machine import CACHE
 
 
 class PowerCut(unittest.TestCase):
-    def test_what_it_leaves(self) -> None:
+    def test_a_power_cut_keeps_synced_files_and_clears_run(self) -> None:
         with Machine(ensure_snapshot(CACHE)) as machine:
             machine.run("echo kept >/root/kept; sync; touch /run/lost", check=True)
             machine.power_off()
