@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from tests.e2e.stage_case import StageCase
-from tools.testbed.cluster import objects, stage
+from tests.e2e.fixture_case import FixtureCase
+from tools.testbed.cluster import objects, fixture
 from tools.testbed.cluster.csi_controller import MANIFESTS
 
 from .mounts import Device, Mount, mounts_of
@@ -15,8 +15,8 @@ GIB = 1 << 30
 _GONE_SECONDS = 90
 
 
-class Case(StageCase):
-    stage: stage.Stage
+class Case(FixtureCase):
+    fixture: fixture.Fixture
     mode = "Filesystem"
     """The mode of the case's volume."""
     manifests = MANIFESTS
@@ -24,15 +24,15 @@ class Case(StageCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.stage = stage.shared(cls.manifests)
+        cls.fixture = fixture.shared(cls.manifests)
 
     def setUp(self) -> None:
         self.name = self._testMethodName.removeprefix("test_").replace("_", "-")
-        self.path = f"/dev/{stage.VOLUME_GROUP}/{self.name}"
+        self.path = f"/dev/{fixture.VOLUME_GROUP}/{self.name}"
 
     def make_volume(self) -> Device:
         """Makes an LV, and a claim that is bound to it. Removes both after the case."""
-        node = self.stage.node
+        node = self.fixture.node
         node.must("CreateLV", name=self.name, device_class="thick", size_bytes=GIB)
         self.addCleanup(node.call, "RemoveLV", name=self.name, device_class="thick")
         for manifest in objects.static_volume(self.name, self.name, self.mode):
@@ -41,8 +41,8 @@ class Case(StageCase):
 
     def device_of(self, path: str) -> Device:
         """The device of an active LV at this path of the node."""
-        number = self.stage.node.shell(f"lsblk --nodeps --noheadings --output=MAJ:MIN {path}")
-        name = self.stage.node.shell(f"readlink --canonicalize {path}").removeprefix("/dev/")
+        number = self.fixture.node.shell(f"lsblk --nodeps --noheadings --output=MAJ:MIN {path}")
+        name = self.fixture.node.shell(f"readlink --canonicalize {path}").removeprefix("/dev/")
         return Device(number, name)
 
     def start_pod(self, script: str) -> str:
@@ -65,12 +65,12 @@ class Case(StageCase):
 
     def delete_pod(self, name: str | None = None) -> None:
         """Returns when the pod is gone."""
-        self.stage.plane.kubectl("delete", "pod", name or self.name, f"--timeout={_GONE_SECONDS}s")
+        self.fixture.plane.kubectl("delete", "pod", name or self.name, f"--timeout={_GONE_SECONDS}s")
 
     def pod(self, name: str | None = None) -> dict[str, Any]:
-        found = self.stage.plane.read(f"/api/v1/namespaces/default/pods/{name or self.name}")
+        found = self.fixture.plane.read(f"/api/v1/namespaces/default/pods/{name or self.name}")
         if found is None:
-            self.fail(f"there is no pod {name or self.name}\n{self.stage.describe()}")
+            self.fail(f"there is no pod {name or self.name}\n{self.fixture.describe()}")
         return found
 
     def container(self, name: str | None = None) -> dict[str, Any]:
@@ -80,13 +80,13 @@ class Case(StageCase):
 
     def in_pod(self, script: str, name: str | None = None) -> str:
         """The output of a script in the pod's container. The case fails if the script does."""
-        return self.stage.plane.kubectl(
+        return self.fixture.plane.kubectl(
             "exec", name or self.name, "--", "/bin/sh", "-c", script).strip()
 
     def numbers(self, path: str) -> int:
         """How many numbers a pod with WRITER or BLOCK_WRITER has written, to the file or device at
         `path` on the node. The case fails if one is missing."""
-        text = self.stage.node.run(f"head --bytes=4M {path} 2>/dev/null | tr --delete '\\0'")[1]
+        text = self.fixture.node.run(f"head --bytes=4M {path} 2>/dev/null | tr --delete '\\0'")[1]
         found = [int(line) for line in text.split()]
         self.assertEqual(found, list(range(len(found))))
         return len(found)
@@ -101,11 +101,11 @@ class Case(StageCase):
 
     def host_mounts(self, device: Device) -> list[Mount]:
         """The volume's mounts in the host's namespace."""
-        return mounts_of(device, self.stage.node.shell("cat /proc/1/mountinfo"))
+        return mounts_of(device, self.fixture.node.shell("cat /proc/1/mountinfo"))
 
     def mounts_anywhere(self, device: Device) -> list[Mount]:
         """The volume's mounts in the namespace of any process."""
-        return mounts_of(device, self.stage.node.shell(
+        return mounts_of(device, self.fixture.node.shell(
             "cat /proc/[0-9]*/mountinfo 2>/dev/null | sort --unique"))
 
     def assert_nothing_is_left(self, device: Device, *targets: str) -> None:
@@ -114,14 +114,14 @@ class Case(StageCase):
         self.eventually("no mount of the volume", lambda: not self.mounts_anywhere(device),
                         lambda: self.mounts_anywhere(device))
         there = f"ls --directory {' '.join(targets)} 2>/dev/null"
-        self.eventually("nothing at the targets", lambda: self.stage.node.run(there)[1] == "",
-                        lambda: self.stage.node.run(there)[1])
-        self.stage.node.must("RemoveLV", name=self.name, device_class="thick")
+        self.eventually("nothing at the targets", lambda: self.fixture.node.run(there)[1] == "",
+                        lambda: self.fixture.node.run(there)[1])
+        self.fixture.node.must("RemoveLV", name=self.name, device_class="thick")
 
     def create(self, manifest: dict[str, Any]) -> None:
         """Creates the object, and deletes it after the case."""
-        self.stage.plane.kubectl("create", "--filename=-", input=json.dumps(manifest))
+        self.fixture.plane.kubectl("create", "--filename=-", input=json.dumps(manifest))
         # The cleanups run in reverse order: the pod ends before its claim, the claim before the LV.
-        self.addCleanup(self.stage.plane.kubectl, "delete", manifest["kind"].lower(),
+        self.addCleanup(self.fixture.plane.kubectl, "delete", manifest["kind"].lower(),
                         manifest["metadata"]["name"], "--ignore-not-found",
                         f"--timeout={_GONE_SECONDS}s")

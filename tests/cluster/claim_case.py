@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from tools.testbed.cluster import objects, stage
+from tools.testbed.cluster import objects, fixture
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.cluster_node import ClusterNode
 from tools.testbed.cluster.csi_controller import NAMESPACE
@@ -35,7 +35,7 @@ class ClaimCase(Case):
         # Runs after the deletion of the claim, which does not wait for the volume.
         self.addCleanup(lambda: [self.wait_until_removed(claim) for claim in made])
         self.create(objects.claim(name, storage_class, size, self.mode, source))
-        made.append(Claim(self.stage.plane, name))
+        made.append(Claim(self.fixture.plane, name))
         return made[0]
 
     def make_claim_at_once(self) -> Claim:
@@ -60,7 +60,7 @@ class ClaimCase(Case):
         def attempt() -> bool:
             if (now := self._passed(claim)) != list(states[:len(now)]):
                 self.fail(f"{claim} went through {now} instead of {list(states)}\n"
-                          f"{self.shown(claim)()}\n{self.stage.describe()}")
+                          f"{self.shown(claim)()}\n{self.fixture.describe()}")
             return now == list(states)
 
         self.eventually(f"{claim} goes through {', '.join(states)}", attempt,
@@ -78,14 +78,14 @@ class ClaimCase(Case):
 
     def _passed(self, claim: Claim) -> list[str]:
         """The states that no assertion has checked yet."""
-        return self.stage.states.of(claim.volume_name)[self._seen.get(claim.volume_name, 0):]
+        return self.fixture.states.of(claim.volume_name)[self._seen.get(claim.volume_name, 0):]
 
     def hold(self, option: str) -> str:
         """Starts a process with this option of systemd-run. Returns its unit, which the case may
         stop earlier."""
         unit = "case-holder.service"
-        self.addCleanup(self.stage.node.run, f"systemctl stop {unit}")
-        self.stage.node.shell(f"systemd-run --quiet --collect --service-type=exec --unit={unit} "
+        self.addCleanup(self.fixture.node.run, f"systemctl stop {unit}")
+        self.fixture.node.shell(f"systemd-run --quiet --collect --service-type=exec --unit={unit} "
                               f"{option} sleep infinity")
         return unit
 
@@ -102,14 +102,14 @@ class ClaimCase(Case):
     def events(self, uid: str) -> list[dict[str, Any]]:
         """The events about the object with this UID, also after its end."""
         path = f"/api/v1/namespaces/default/events?fieldSelector=involvedObject.uid={uid}"
-        return (self.stage.plane.read(path) or {})["items"]
+        return (self.fixture.plane.read(path) or {})["items"]
 
     def wait_for_snapshot(self, name: str) -> dict[str, Any]:
         """Waits until the VolumeSnapshot can be used. Returns its VolumeSnapshotContent."""
         path = f"{_SNAPSHOTS}/namespaces/default/volumesnapshots/{name}"
 
         def status() -> dict[str, Any]:
-            return (self.stage.plane.read(path) or {}).get("status", {})
+            return (self.fixture.plane.read(path) or {}).get("status", {})
 
         self.eventually(f"the snapshot {name} is ready to use", lambda: status().get("readyToUse"),
                         lambda: json.dumps(status(), indent=2))
@@ -119,20 +119,20 @@ class ClaimCase(Case):
 
     def snapshot_content(self, name: str) -> dict[str, Any] | None:
         """The VolumeSnapshotContent."""
-        return self.stage.plane.read(f"{_SNAPSHOTS}/volumesnapshotcontents/{name}")
+        return self.fixture.plane.read(f"{_SNAPSHOTS}/volumesnapshotcontents/{name}")
 
     def assert_removed(self, claim: Claim, handle: str) -> None:
         """Waits until nothing of the claim's volume is left: its objects, its LV, and its mounts
         and directories on the node."""
         self.wait_until_removed(claim)
         search = (
-            f"lvs --noheadings --options=lv_name {stage.VOLUME_GROUP} | grep -F {handle}; "
+            f"lvs --noheadings --options=lv_name {fixture.VOLUME_GROUP} | grep -F {handle}; "
             f"grep -l -F {claim.volume_name} /proc/[0-9]*/mountinfo 2>/dev/null; "
             f"find /var/lib/kubelet -xdev -name '*{claim.volume_name}*'; "
             f"ls --directory {claim.staging_directory(handle)} 2>/dev/null")
         self.eventually(f"{claim} leaves nothing on the node",
-                        lambda: not self.stage.node.run(search)[1],
-                        lambda: self.stage.node.run(search)[1])
+                        lambda: not self.fixture.node.run(search)[1],
+                        lambda: self.fixture.node.run(search)[1])
 
     def fill(self, node: ClusterNode, left: int) -> None:
         """Leaves this number of bytes to claims of the class THICK, until `make_room`."""
@@ -150,7 +150,7 @@ class ClaimCase(Case):
     def capacities(self, node: str) -> dict[str, dict[str, Any]]:
         """By storage class, the CSIStorageCapacity of the node with this name."""
         path = f"/apis/storage.k8s.io/v1/namespaces/{NAMESPACE}/csistoragecapacities"
-        found = (self.stage.plane.read(path) or {})["items"]
+        found = (self.fixture.plane.read(path) or {})["items"]
         return {entry["storageClassName"]: entry for entry in found
                 if entry["nodeTopology"]["matchLabels"] == {_TOPOLOGY: node}}
 

@@ -1,4 +1,4 @@
-"""Runs Kubernetes' tests of external storage against the driver on the stage."""
+"""Runs Kubernetes' tests of external storage against the driver on the fixture."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ import pytest
 
 from tools.image import oci
 from tools.testbed import paths
-from tools.testbed.cluster import stage
+from tools.testbed.cluster import fixture
 from tools.testbed.go.build import build
 
 from . import junit
@@ -49,13 +49,13 @@ cd / && tar --create --dereference bin/busybox bin/dd bin/bash \
 
 
 class ExternalStorage:
-    """The tests, and on the stage's node the image that their pods use. `shared` has the only
+    """The tests, and on the fixture's node the image that their pods use. `shared` has the only
     one."""
 
-    def __init__(self, bed: stage.Stage) -> None:
+    def __init__(self, bed: fixture.Fixture) -> None:
         self._plane = bed.plane
         self._folder = paths.LOGS / f"{paths.SUITE}.kubernetes"
-        self._ginkgo, program, agnhost = (build(name, paths.CACHE / "go", stage.say)
+        self._ginkgo, program, agnhost = (build(name, paths.CACHE / "go", fixture.say)
                                           for name in ("ginkgo", "storage-e2e", "agnhost"))
         # ginkgo runs only programs with this suffix.
         self._program = self._folder / f"{program.name}.test"
@@ -103,8 +103,8 @@ class ExternalStorage:
 
 @functools.cache
 def shared() -> ExternalStorage:
-    """For the only stage of this process."""
-    return ExternalStorage(stage.shared())
+    """For the only fixture of this process."""
+    return ExternalStorage(fixture.shared())
 
 
 def selected_cases(request: pytest.FixtureRequest) -> list[Any]:
@@ -114,7 +114,7 @@ def selected_cases(request: pytest.FixtureRequest) -> list[Any]:
             if isinstance(item, pytest.Function) and item.cls is request.cls]
 
 
-def _import_image(bed: stage.Stage, agnhost: Path, names: list[str]) -> None:
+def _import_image(bed: fixture.Fixture, agnhost: Path, names: list[str]) -> None:
     """One image with all programs that the tests start in their pods."""
     layer = io.BytesIO(base64.b64decode(bed.node.shell(_PROGRAMS)))
     with tarfile.open(fileobj=layer, mode="a") as archive:

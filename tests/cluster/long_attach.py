@@ -38,7 +38,7 @@ class Attach(ClaimCase):
         # Who made it, and who wrote the result.
         self.assertEqual({entry["manager"] for entry in attachment["metadata"]["managedFields"]},
                          {"kube-controller-manager", "csi-attacher"})
-        node = self.stage.plane.read(f"/api/v1/nodes/{NODE}") or {}
+        node = self.fixture.plane.read(f"/api/v1/nodes/{NODE}") or {}
         self.assertEqual(node["metadata"]["annotations"][
             "volumes.kubernetes.io/controller-managed-attach-detach"], "true")
 
@@ -51,7 +51,7 @@ class Attach(ClaimCase):
                          "NodeUnstageVolume")
         time.sleep(_NOTHING_SECONDS)
         self.assertEqual(self.attachment(claim), attachment)
-        self.stage.node.shell(f"systemctl stop {holder}")
+        self.fixture.node.shell(f"systemctl stop {holder}")
         self.assert_passes(claim, "Created")
         self.wait_until_detached(claim)
 
@@ -62,7 +62,7 @@ class Attach(ClaimCase):
     def test_kubelet_waits_until_the_volume_is_attached(self) -> None:
         """[E-FLOW-11]"""
         claim = self.make_claim_at_once()
-        self.stage.controller.stop()
+        self.fixture.controller.stop()
         try:
             self.create(objects.pod(self.name, "sleep infinity", {PATH: claim.name}))
             self.eventually("the volume is to be attached", lambda: self.attachments(claim),
@@ -74,7 +74,7 @@ class Attach(ClaimCase):
             self.assertIs(self.attachment(claim)["status"]["attached"], False)
             self.assert_passes(claim)
         finally:
-            self.stage.controller.start()
+            self.fixture.controller.start()
         self.wait_for_pod(self.name)
         self.assert_passes(claim, "VolumeReady", "Published")
         self.assertIs(self.attachment(claim)["status"]["attached"], True)
@@ -101,7 +101,7 @@ class Attach(ClaimCase):
         self.wait_for_refusal(claim, other)
         self.write_status({"attachError": None})
         self.wait_for_refusal(claim, other)
-        self.stage.plane.kubectl("delete", "volumeattachment", self.name, "--timeout=60s")
+        self.fixture.plane.kubectl("delete", "volumeattachment", self.name, "--timeout=60s")
 
     def test_volumes_are_detached_after_the_driver_has_changed(self) -> None:
         """The way back, while csi-attacher still runs. [E-FLOW-6, C-POD-7]"""
@@ -120,15 +120,15 @@ class Attach(ClaimCase):
 
     def replace_driver(self, attach_required: bool) -> None:
         """Deletes the CSIDriver object, and creates it with this value, which cannot be changed."""
-        found = self.stage.plane.read(f"/apis/storage.k8s.io/v1/csidrivers/{DRIVER}") or {}
-        self.stage.plane.kubectl("delete", "csidriver", DRIVER)
-        self.stage.plane.kubectl("create", "--filename=-", input=json.dumps({
+        found = self.fixture.plane.read(f"/apis/storage.k8s.io/v1/csidrivers/{DRIVER}") or {}
+        self.fixture.plane.kubectl("delete", "csidriver", DRIVER)
+        self.fixture.plane.kubectl("create", "--filename=-", input=json.dumps({
             "apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {"name": DRIVER},
             "spec": {**found["spec"], "attachRequired": attach_required}}))
 
     def write_status(self, status: dict[str, Any]) -> None:
         """Changes these fields of the case's own VolumeAttachment."""
-        self.stage.plane.kubectl(
+        self.fixture.plane.kubectl(
             "patch", "volumeattachment", self.name, "--subresource=status", "--type=merge",
             f"--patch={json.dumps({'status': status})}")
 
@@ -144,7 +144,7 @@ class Attach(ClaimCase):
 
     def attachments(self, claim: Claim) -> list[dict[str, Any]]:
         """The VolumeAttachments of the claim's volume."""
-        found = (self.stage.plane.read(_ATTACHMENTS) or {})["items"]
+        found = (self.fixture.plane.read(_ATTACHMENTS) or {})["items"]
         return [entry for entry in found
                 if entry["spec"]["source"]["persistentVolumeName"] == claim.volume_name]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import json
 
-from tools.testbed.cluster import objects, stage
+from tools.testbed.cluster import objects, fixture
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import DRIVER
 from tools.testbed.cluster.objects import DEVICE, PATH, WRITER
@@ -13,7 +13,7 @@ from tools.testbed.cluster.objects import DEVICE, PATH, WRITER
 from .claim_case import MIB, ClaimCase
 
 _KEY = "claim-secret-Xc5Gh2Rt8m"
-_LVMD_YAML = stage.lvmd_yaml() + """\
+_LVMD_YAML = fixture.lvmd_yaml() + """\
 mkfs-option-classes:
   - {name: labeled, ext4: [-L, chosen]}
 """
@@ -31,9 +31,9 @@ class Attributes(ClaimCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.stage.node.write("/etc/topolvm/lvmd.yaml", _LVMD_YAML)
-        cls.stage.node.shell("systemctl restart lvmd.service")
-        cls.stage.wait_until_ready()
+        cls.fixture.node.write("/etc/topolvm/lvmd.yaml", _LVMD_YAML)
+        cls.fixture.node.shell("systemctl restart lvmd.service")
+        cls.fixture.wait_until_ready()
 
     def storage_class(self, parameters: dict[str, str], key: str = "", suffix: str = "") -> str:
         """With a `key`, the class is encrypted. The class and its Secret are named after the case."""
@@ -47,20 +47,20 @@ class Attributes(ClaimCase):
         self.wait_for_event(claim.read()["metadata"]["uid"], "ProvisioningFailed", words)
 
     def device(self, claim: Claim) -> str:
-        return f"/dev/{stage.VOLUME_GROUP}/{claim.handle()}"
+        return f"/dev/{fixture.VOLUME_GROUP}/{claim.handle()}"
 
     def wait_for_limits(self, claim: Claim, limits: str) -> None:
         line = f"{self.device_of(self.device(claim)).number.strip()} {limits}"
         read = "cat /sys/fs/cgroup/kubepods*/io.max"
-        self.eventually(line, lambda: line in self.stage.node.run(read)[1],
-                        lambda: self.stage.node.run(read)[1] + self.shown(claim)())
+        self.eventually(line, lambda: line in self.fixture.node.run(read)[1],
+                        lambda: self.fixture.node.run(read)[1] + self.shown(claim)())
 
     def test_an_encrypted_claim_is_expanded_and_copied(self) -> None:
         """[C-ATTR-1, C-ATTR-2, P-CRYPT-1, P-CRYPT-6, R-ATTR-1]"""
         encrypted = self.storage_class({}, _KEY)
         claim = self.make_claim(encrypted, "64Mi")
         numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
-        self.assertEqual(self.stage.node.shell(f"blkid -p -s TYPE -o value {self.device(claim)}"),
+        self.assertEqual(self.fixture.node.shell(f"blkid -p -s TYPE -o value {self.device(claim)}"),
                          "crypto_LUKS")
         claim.request("128Mi")
         self.eventually("the file system has grown",
@@ -82,7 +82,7 @@ class Attributes(ClaimCase):
         claim = self.make_claim(self.storage_class({}, _KEY), "16Mi")
         self.start_pod("sleep infinity")
         self.in_pod(f"echo plaintext | dd of={DEVICE} conv=fsync")
-        self.assertEqual(self.stage.node.run(f"grep -ac plaintext {self.device(claim)}")[1], "0")
+        self.assertEqual(self.fixture.node.run(f"grep -ac plaintext {self.device(claim)}")[1], "0")
         size = f"blockdev --getsize64 {DEVICE}"
         self.assertEqual(int(self.in_pod(size)), 16 * MIB)
         claim.request("32Mi")
@@ -90,7 +90,7 @@ class Attributes(ClaimCase):
                         self.shown(claim), 180)
         self.delete_pod()
         self.eventually("the key has left the kernel",
-                        lambda: "crypt" not in self.stage.node.shell("dmsetup ls"), self.shown(claim))
+                        lambda: "crypt" not in self.fixture.node.shell("dmsetup ls"), self.shown(claim))
         self.set_key("wrong")
         self.create(objects.pod(self.name, "sleep infinity", {DEVICE: claim.name}, self.mode))
         self.wait_for_event(self.pod()["metadata"]["uid"], "FailedMapVolume", "does not open")
@@ -99,7 +99,7 @@ class Attributes(ClaimCase):
         self.assertEqual(self.in_pod(f"head -c 9 {DEVICE}"), "plaintext")
 
     def set_key(self, key: str) -> None:
-        self.stage.plane.kubectl("patch", "secret", self.name,
+        self.fixture.plane.kubectl("patch", "secret", self.name,
                                  f"--patch={json.dumps({'stringData': {'passphrase': key}})}")
 
     def test_limits_change_under_a_running_pod(self) -> None:
@@ -110,7 +110,7 @@ class Attributes(ClaimCase):
         claim = self.make_claim(self.storage_class({"write-bytes-per-second": "2Mi"}), "64Mi")
         numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
         self.wait_for_limits(claim, "rbps=max wbps=2097152 riops=max wiops=max")
-        self.stage.plane.kubectl("patch", "pvc", claim.name, "--patch",
+        self.fixture.plane.kubectl("patch", "pvc", claim.name, "--patch",
                                  json.dumps({"spec": {"volumeAttributesClassName": self.name}}))
         self.eventually(
             "the claim has the class",
@@ -123,7 +123,7 @@ class Attributes(ClaimCase):
         """[P-MKFS-2]"""
         claim = self.make_claim(self.storage_class({"mkfs-option-class": "labeled"}), "64Mi")
         self.start_pod("sleep infinity")
-        self.assertEqual(self.stage.node.shell(f"blkid -p -s LABEL -o value {self.device(claim)}"),
+        self.assertEqual(self.fixture.node.shell(f"blkid -p -s LABEL -o value {self.device(claim)}"),
                          "chosen")
         unknown = self.storage_class({"mkfs-option-class": "misspelled"}, suffix="-unknown")
         self.refused(self.make_claim(unknown, "64Mi", "-unknown"), "misspelled")
@@ -136,7 +136,7 @@ class Attributes(ClaimCase):
                           {PATH: claim.name})
         pod["spec"]["restartPolicy"] = "Always"
         target = claim.pod_target(self.run_pod(pod))
-        node = self.stage.node
+        node = self.fixture.node
 
         def wait_until_limited(boots: int, cgroup: str) -> None:
             self.eventually("the pod has written",
@@ -151,7 +151,7 @@ class Attributes(ClaimCase):
 
         wait_until_limited(1, "kubepods")
         node.shell(_USE_SYSTEMD_DRIVER)
-        self.stage.cut_power()
+        self.fixture.cut_power()
         wait_until_limited(2, "kubepods.slice")
         node.shell("systemctl daemon-reload")
         wait_until_limited(2, "kubepods.slice")

@@ -12,7 +12,7 @@ from typing import ClassVar
 
 import pytest
 
-from tools.testbed.cluster import stage
+from tools.testbed.cluster import fixture
 from tools.testbed.kube import NODE
 
 from . import external_storage
@@ -23,7 +23,7 @@ _SECONDS = 130 * 60.0
 pytestmark = pytest.mark.timeout(_SECONDS + 600)
 # A test fills the node. In others, four tests at a time have up to ten volumes.
 _MOST_VOLUMES = 16
-_LVMD_YAML = stage.lvmd_yaml().replace(
+_LVMD_YAML = fixture.lvmd_yaml().replace(
     f"node-name: {NODE}", f"node-name: {NODE}, max-volumes: {_MOST_VOLUMES}").replace(
     "overprovision-ratio: 5.0", "overprovision-ratio: 20.0")
 _ATTRIBUTES_CLASS = """
@@ -53,7 +53,7 @@ def _group(name: str) -> Callable[[ExternalStorage], None]:
 @pytest.fixture(scope="class")
 def results(request: pytest.FixtureRequest) -> None:
     """Runs the tests of all selected cases, several at a time."""
-    bed = stage.shared()
+    bed = fixture.shared()
     bed.node.write("/etc/topolvm/lvmd.yaml", _LVMD_YAML)
     # kubelet reads the number when it registers the driver.
     bed.node.shell("systemctl restart lvmd.service kubelet.service")

@@ -8,11 +8,11 @@ from tests.system.tenant_node import BOOT_DISK, IMAGES, host_state, make_images
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import THIN
-from tools.testbed.cluster.stage import VOLUME_GROUP
-from tools.testbed.cluster.stages import kept
+from tools.testbed.cluster.fixture import VOLUME_GROUP
+from tools.testbed.cluster.fixtures import kept
 
 from .claim_case import MIB, ClaimCase
-from .two_nodes_stage import OneNodeStage
+from .two_nodes_fixture import OneNodeFixture
 
 _NAMES = ("lvm_same_name", "ext4_boot", "ext4_panic")
 
@@ -23,11 +23,11 @@ class Hostile(ClaimCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.stage = kept(OneNodeStage)
+        cls.fixture = kept(OneNodeFixture)
 
     def test_hostile_images(self) -> None:
         """[P-STATE-10, P-STATE-12]"""
-        node = self.stage.node
+        node = self.fixture.node
         node.shell(BOOT_DISK)
         make_images(node, VOLUME_GROUP, *_NAMES)
         neighbour = self.make_claim(THIN, "16Mi", "-neighbour")
@@ -63,7 +63,7 @@ class Hostile(ClaimCase):
         self.assertEqual((host_state(node), node.shell(checksum)), before)
 
         node.shell("sync")
-        self.stage.cut_power()
+        self.fixture.cut_power()
         loops = "losetup -nO BACK-FILE"
         self.eventually("kubelet has attached each volume again",
                         lambda: node.shell(loops).count("/volumeDevices/") == 13,

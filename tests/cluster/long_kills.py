@@ -7,7 +7,7 @@ from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import AT_ONCE, THIN
 from tools.testbed.cluster.objects import DEVICE, PATH, WRITER
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
 from .kill_case import KillCase
 
@@ -54,7 +54,7 @@ class Changes(KillCase):
 
     def volumes(self, handle: str) -> int:
         """How many LVs have this name."""
-        names = self.stage.node.shell(f"lvs --noheadings --options=lv_name {VOLUME_GROUP}")
+        names = self.fixture.node.shell(f"lvs --noheadings --options=lv_name {VOLUME_GROUP}")
         return names.split().count(handle)
 
     def remove(self, claim: Claim) -> None:
@@ -67,7 +67,7 @@ class Changes(KillCase):
                         lambda: claim.volume()["spec"]["capacity"]["storage"] == size,
                         self.shown(claim))
         # Without a change of the pod, kubelet looks at its volumes once a minute.
-        self.stage.plane.kubectl("annotate", "pod", self.name, "--overwrite", f"case={size}")
+        self.fixture.plane.kubectl("annotate", "pod", self.name, "--overwrite", f"case={size}")
         self.eventually(f"the claim has {size}",
                         lambda: claim.read()["status"]["capacity"]["storage"] == size,
                         self.shown(claim))
@@ -122,9 +122,9 @@ class RawBlock(KillCase):
                 # lvmd's, and kubelet's own of it.
                 self.assertEqual(len(self.host_mounts(device)), 2)
                 self.stop_at("mounter.gone")
-                self.stage.plane.kubectl("delete", "pod", claim.name, "--wait=false")
+                self.fixture.plane.kubectl("delete", "pod", claim.name, "--wait=false")
                 self.kill_in_call("NodeUnpublishVolume")
-                self.stage.plane.kubectl("wait", "--for=delete", f"pod/{claim.name}",
+                self.fixture.plane.kubectl("wait", "--for=delete", f"pod/{claim.name}",
                                          "--timeout=90s")
                 claim.delete()
                 self.assert_removed(claim, handle)

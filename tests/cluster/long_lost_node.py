@@ -77,13 +77,13 @@ class LostNode(TwoNodesCase):
 
         self.lose_power()
         for block in map(documents.block, ("lost-node-objects", "lost-node-claims")):
-            done = kubernetes_document.run_block(self.stage.plane, block, LOST=self.first.name)
+            done = kubernetes_document.run_block(self.fixture.plane, block, LOST=self.first.name)
             self.assertEqual(done.returncode, 0, done.stdout)
         for claim in (source, of_set):
             self.wait_until_removed(claim)
         self.wait_for_pod(f"{set_name}-0")
         self.assertNotIn("written", self.found(f"{set_name}-0"))
-        self.assert_volume_is_on(Claim(self.stage.plane, of_set.name), self.second)
+        self.assert_volume_is_on(Claim(self.fixture.plane, of_set.name), self.second)
         restored = self.make_claim(THICK, SIZE, "-restored", objects.of_snapshot(self.name))
         self.start(restored, CHECK)
         self.wait_for_pod(restored.name)
@@ -104,7 +104,7 @@ class LostNode(TwoNodesCase):
                         lambda: self.ready(self.first))
 
     def ready(self, node: ClusterNode) -> str:
-        found = self.stage.plane.read(f"/api/v1/nodes/{node.name}") or {}
+        found = self.fixture.plane.read(f"/api/v1/nodes/{node.name}") or {}
         [condition] = [one for one in found["status"]["conditions"] if one["type"] == "Ready"]
         return str(condition["status"])
 
@@ -116,16 +116,16 @@ class LostNode(TwoNodesCase):
     def start_set(self, name: str) -> Claim:
         """A StatefulSet with one pod, which runs. Returns its claim."""
         claim_name = f"data-{name}-0"
-        self.addCleanup(self.stage.plane.kubectl, "delete", "persistentvolumeclaim", claim_name,
+        self.addCleanup(self.fixture.plane.kubectl, "delete", "persistentvolumeclaim", claim_name,
                         "--ignore-not-found", "--timeout=90s")
         self.create(objects.stateful_set(name, _LIST_AND_WRITE,
                                          objects.claim("data", THIN, SIZE), replicas=1))
         path = f"/api/v1/namespaces/default/pods/{name}-0"
-        self.eventually("the pod of the set exists", lambda: self.stage.plane.read(path),
+        self.eventually("the pod of the set exists", lambda: self.fixture.plane.read(path),
                         lambda: path)
         self.wait_for_pod(f"{name}-0")
         self.assertNotIn("written", self.found(f"{name}-0"))
-        return Claim(self.stage.plane, claim_name)
+        return Claim(self.fixture.plane, claim_name)
 
     def found(self, pod: str) -> list[str]:
         """What the volume of a pod with _LIST_AND_WRITE had at first. Returns when it has

@@ -10,8 +10,8 @@ from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import THIN
 from tools.testbed.cluster.objects import PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP
-from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.fixture import VOLUME_GROUP
+from tools.testbed.cluster.fixtures import say
 
 from .claim_case import ClaimCase
 
@@ -35,24 +35,24 @@ class Many(ClaimCase):
                         lambda: self.phases(names).count("Running") == _PODS,
                         lambda: self.phases(names), _LIMIT_SECONDS)
         say(f"{_PODS} pods run after {time.monotonic() - begin:.0f} s")
-        claims = [Claim(self.stage.plane, name) for name in names]
+        claims = [Claim(self.fixture.plane, name) for name in names]
         for claim in claims:
             target = claim.pod_target(self.pod(claim.name)["metadata"]["uid"])
             self.eventually(f"{claim.name} has its own volume",
-                            lambda: self.stage.node.run(f"cat {target}/name")[1] == claim.name,
-                            lambda: self.stage.node.run(f"ls -la {target}")[1])
+                            lambda: self.fixture.node.run(f"cat {target}/name")[1] == claim.name,
+                            lambda: self.fixture.node.run(f"ls -la {target}")[1])
 
         handles = {claim.handle() for claim in claims}
         self.assertEqual(len(handles & self.volumes()), _PODS)
         begin = time.monotonic()
         for kind in ("pod", "persistentvolumeclaim"):
-            self.stage.plane.kubectl("delete", kind, *names, "--timeout=600s")
+            self.fixture.plane.kubectl("delete", kind, *names, "--timeout=600s")
         self.eventually("all volumes are gone",
                         lambda: not any(claim.logical_volume() for claim in claims),
                         lambda: [claim.name for claim in claims if claim.logical_volume()],
                         _LIMIT_SECONDS)
         say(f"all are gone after {time.monotonic() - begin:.0f} s")
-        self.assertEqual(self.stage.node.run(
+        self.assertEqual(self.fixture.node.run(
             "grep --no-messages --files-with-matches kubernetes.io~csi /proc/[0-9]*/mountinfo")[1],
             "")
         self.assertEqual(handles & self.volumes(), set())
@@ -60,16 +60,16 @@ class Many(ClaimCase):
     def create_all(self, manifests: list[dict[str, Any]]) -> None:
         """Creates the objects, and deletes them after the case."""
         everything = json.dumps({"apiVersion": "v1", "kind": "List", "items": manifests})
-        self.addCleanup(self.stage.plane.kubectl, "delete", "--filename=-", "--ignore-not-found",
+        self.addCleanup(self.fixture.plane.kubectl, "delete", "--filename=-", "--ignore-not-found",
                         "--timeout=600s", input=everything)
-        self.stage.plane.kubectl("create", "--filename=-", input=everything)
+        self.fixture.plane.kubectl("create", "--filename=-", input=everything)
 
     def volumes(self) -> set[str]:
         """The names of all LVs."""
-        return set(self.stage.node.shell(
+        return set(self.fixture.node.shell(
             f"lvs --noheadings --options=lv_name {VOLUME_GROUP}").split())
 
     def phases(self, names: list[str]) -> list[str]:
-        pods = self.stage.plane.read("/api/v1/namespaces/default/pods") or {}
+        pods = self.fixture.plane.read("/api/v1/namespaces/default/pods") or {}
         return [pod["status"]["phase"] for pod in pods["items"]
                 if pod["metadata"]["name"] in names]

@@ -13,7 +13,7 @@ from tools.testbed.cluster import csi_controller, daemon_pod, objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import AT_ONCE, DRIVER
 from tools.testbed.cluster.objects import PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP, lvmd_yaml
+from tools.testbed.cluster.fixture import VOLUME_GROUP, lvmd_yaml
 from tools.testbed.kube import NODE
 
 from .pod_case import TAKE_OVER_SECONDS, THICK, THIN, PodCase
@@ -37,15 +37,15 @@ _ATTACHMENTS = "/apis/storage.k8s.io/v1/volumeattachments"
 class Installed(PodCase):
     def test_all_containers_are_ready_and_unprivileged(self) -> None:
         """[C-POD-1, C-POD-2, C-SERVE-3, R-POD-2, R-POD-3, R-POD-4, R-POD-5]"""
-        group = self.stage.node.shell("stat --format=%g /run/topolvm/lvmd.sock")
-        controllers, reconcilers = self.stage.controllers(), self.stage.reconcilers()
+        group = self.fixture.node.shell("stat --format=%g /run/topolvm/lvmd.sock")
+        controllers, reconcilers = self.fixture.controllers(), self.fixture.reconcilers()
         self.assertEqual((len(controllers), len(reconcilers)), (2, 1))
         for pod in controllers:
             self.check_containers(pod, ["csi-controller", *_LEASES], "/csi")
         [pod] = reconcilers
         self.check_containers(pod, ["lvmd-reconciler"], "/run/topolvm")
-        text = self.stage.node.shell(
-            f"grep ^Groups: /proc/{self.stage.process(pod, 'lvmd-reconciler')}/status")
+        text = self.fixture.node.shell(
+            f"grep ^Groups: /proc/{self.fixture.process(pod, 'lvmd-reconciler')}/status")
         self.assertIn(group, text.split())
         # All sidecars have found a leader among the two pods.
         names = {pod["metadata"]["name"] for pod in controllers}
@@ -64,11 +64,11 @@ class Installed(PodCase):
             # A sidecar ends if csi-controller does not answer its first connection in a second.
             if name in PROGRAMS:
                 self.assertEqual(status["restartCount"], 0, name)
-            self.check_process(self.stage.process(pod, name), name, folder)
+            self.check_process(self.fixture.process(pod, name), name, folder)
 
     def check_process(self, process: int, name: str, folder: str) -> None:
         """The same for the container's process."""
-        shell = self.stage.node.shell
+        shell = self.fixture.node.shell
         assert_unprivileged(self, name, shell(f"cat /proc/{process}/status"))
         for kind in _NAMESPACES:
             self.assertNotEqual(shell(f"readlink /proc/{process}/ns/{kind}"),
@@ -112,7 +112,7 @@ class Installed(PodCase):
         claims = [claim, restored, clone]
         self.assert_each_has_one_volume(claims, snapshots=1)
 
-        self.stage.plane.kubectl("delete", "volumesnapshot", self.name, "--timeout=90s")
+        self.fixture.plane.kubectl("delete", "volumesnapshot", self.name, "--timeout=90s")
         self.eventually("the snapshot's content is gone",
                         lambda: self.snapshot_content(content["metadata"]["name"]) is None,
                         lambda: content["metadata"]["name"])
@@ -144,7 +144,7 @@ class Elections(PodCase):
                 self.begin(f"{sidecar}-later")
                 self.finish()
                 self.wait_for_other_holder(lease, leader)
-                self.stage.wait_until_rolled_out()
+                self.fixture.wait_until_rolled_out()
 
     def test_a_killed_container_starts_again(self) -> None:
         """A sidecar ends, too, when it loses csi-controller. [C-SERVE-3]"""
@@ -152,37 +152,37 @@ class Elections(PodCase):
             with self.subTest(container):
                 leader = self.holder(lease)
                 before = self.restarts(leader, container)
-                process = self.stage.process(self.controller(leader), container)
+                process = self.fixture.process(self.controller(leader), container)
                 self.begin(container)
-                self.stage.node.shell(f"kill -KILL {process}")
+                self.fixture.node.shell(f"kill -KILL {process}")
                 self.begin(f"{container}-later")
                 self.finish()
                 self.eventually(f"{container} has started again",
                                 lambda: self.restarts(leader, container) == before + 1,
                                 lambda: self.restarts(leader, container))
-                self.stage.wait_until_rolled_out()
+                self.fixture.wait_until_rolled_out()
 
     def test_the_other_pod_takes_over_from_a_stopped_leader(self) -> None:
         """The leader goes on in the middle of what it did, and ends: it is no leader any more."""
         for sidecar, lease in _LEASES.items():
             with self.subTest(sidecar):
                 leader = self.holder(lease)
-                [other] = [pod["metadata"]["name"] for pod in self.stage.controllers()
+                [other] = [pod["metadata"]["name"] for pod in self.fixture.controllers()
                            if pod["metadata"]["name"] != leader]
                 before = self.restarts(leader, sidecar)
-                process = self.stage.process(self.controller(leader), sidecar)
+                process = self.fixture.process(self.controller(leader), sidecar)
                 self.begin(sidecar)
-                self.stage.node.shell(f"kill -STOP {process}")
+                self.fixture.node.shell(f"kill -STOP {process}")
                 try:
                     self.begin(f"{sidecar}-later")
                     self.finish()
                     self.assertEqual(self.wait_for_other_holder(lease, leader), other)
                 finally:
-                    self.stage.node.shell(f"kill -CONT {process}")
+                    self.fixture.node.shell(f"kill -CONT {process}")
                 self.eventually(f"{sidecar} has started again",
                                 lambda: self.restarts(leader, sidecar) == before + 1,
                                 lambda: self.restarts(leader, sidecar))
-                self.stage.wait_until_rolled_out()
+                self.fixture.wait_until_rolled_out()
                 self.assertEqual(self.holder(lease), other)
 
     def begin(self, suffix: str) -> None:
@@ -207,7 +207,7 @@ class Elections(PodCase):
         """Waits until another pod that exists has the lease. Returns its name."""
         found: str = self.eventually(
             f"another pod than {leader} has the lease {lease}",
-            lambda: next((pod["metadata"]["name"] for pod in self.stage.controllers()
+            lambda: next((pod["metadata"]["name"] for pod in self.fixture.controllers()
                           if self.holder(lease) == pod["metadata"]["name"] != leader), ""),
             lambda: self.holder(lease), TAKE_OVER_SECONDS)
         return found
@@ -221,9 +221,9 @@ class Replaced(PodCase):
         before = self.names()
         for what, namespace in (("deployment/csi-controller", csi_controller.NAMESPACE),
                                 ("daemonset/lvmd-reconciler", daemon_pod.NAMESPACE)):
-            self.stage.plane.kubectl("rollout", "restart", what, f"--namespace={namespace}")
+            self.fixture.plane.kubectl("rollout", "restart", what, f"--namespace={namespace}")
         others = [self.make_claim(AT_ONCE, "64Mi", f"-{number}") for number in range(3)]
-        self.stage.wait_until_rolled_out()
+        self.fixture.wait_until_rolled_out()
         self.assertEqual(self.names() & before, set())
         self.wait_for_work(others)
         claim.request("320Mi")
@@ -236,18 +236,18 @@ class Replaced(PodCase):
         """[P-INTENT-1, R-POD-4]"""
         for place in ("worker.begun", "worker.finished", "server.replied"):
             with self.subTest(place):
-                [before] = self.stage.reconcilers()
+                [before] = self.fixture.reconcilers()
                 self.stop_at(place)
                 claim = self.make_claim(AT_ONCE, "64Mi", f"-{place.replace('.', '-')}")
                 self.wait_at_place()
-                self.stage.plane.kubectl(
+                self.fixture.plane.kubectl(
                     "delete", "pod", before["metadata"]["name"], "--timeout=90s",
                     f"--namespace={daemon_pod.NAMESPACE}")
                 self.let_go()
                 self.wait_for_work([claim])
                 self.assert_each_has_one_volume([claim])
-                self.stage.wait_until_rolled_out()
-                [after] = self.stage.reconcilers()
+                self.fixture.wait_until_rolled_out()
+                [after] = self.fixture.reconcilers()
                 self.assertNotEqual(after["metadata"]["uid"], before["metadata"]["uid"])
                 handle = claim.handle()
                 claim.delete()
@@ -256,7 +256,7 @@ class Replaced(PodCase):
     def names(self) -> set[str]:
         """The pods of the driver."""
         return {pod["metadata"]["name"]
-                for pod in (*self.stage.controllers(), *self.stage.reconcilers())}
+                for pod in (*self.fixture.controllers(), *self.fixture.reconcilers())}
 
 
 class Attaching(PodCase):
@@ -265,20 +265,20 @@ class Attaching(PodCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.stage.run_block("attach-on")
+        cls.fixture.run_block("attach-on")
         cls.addClassCleanup(cls.return_to_volumes_without_attachments)
-        cls.stage.wait_until_rolled_out()
+        cls.fixture.wait_until_rolled_out()
 
     @classmethod
     def return_to_volumes_without_attachments(cls) -> None:
         for name in ("attach-off", "attach-forget"):
-            cls.stage.run_block(name)
-        cls.stage.wait_until_rolled_out()
+            cls.fixture.run_block(name)
+        cls.fixture.wait_until_rolled_out()
 
     def test_a_volume_is_attached_by_one_of_two_replicas(self) -> None:
         """Also while the leader's pod is deleted. [C-POD-7, C-RIGHT-4, C-ATTACH-1, E-FLOW-11..12]"""
         [(sidecar, lease)] = _ATTACHER_LEASE.items()
-        for pod in self.stage.controllers():
+        for pod in self.fixture.controllers():
             names = {status["name"] for status in pod["status"]["containerStatuses"]}
             self.assertEqual(names, {"csi-controller", *_LEASES, sidecar})
         self.eventually("a leader", lambda: self.holder(lease), lambda: self.holder(lease))
@@ -296,7 +296,7 @@ class Attaching(PodCase):
                         TAKE_OVER_SECONDS)
         self.assertEqual(self.attached(second), [True])
         self.assertNotEqual(self.holder(lease), leader)
-        self.stage.wait_until_rolled_out()
+        self.fixture.wait_until_rolled_out()
         self.assert_each_has_one_volume([first, second])
         self.delete_pod()
         self.delete_pod(second.name)
@@ -306,18 +306,18 @@ class Attaching(PodCase):
 
     def attached(self, claim: Claim) -> list[bool]:
         """Of each VolumeAttachment of the claim's volume, whether it is attached."""
-        found = (self.stage.plane.read(_ATTACHMENTS) or {})["items"]
+        found = (self.fixture.plane.read(_ATTACHMENTS) or {})["items"]
         return [entry["status"]["attached"] for entry in found
                 if entry["spec"]["source"]["persistentVolumeName"] == claim.volume_name]
 
 
 class FormerName(PodCase):
-    """The overlay csi-cybozu. The last class, because the stage keeps this driver."""
+    """The overlay csi-cybozu. The last class, because the fixture keeps this driver."""
 
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        node, plane = cls.stage.node, cls.stage.plane
+        node, plane = cls.fixture.node, cls.fixture.plane
         plugins = "/var/lib/kubelet/plugins"
         node.write("/etc/topolvm/lvmd.yaml",
                    lvmd_yaml().replace("csi: {", f"csi: {{driver-name: {_FORMER}, "))
@@ -330,32 +330,32 @@ class FormerName(PodCase):
                    "lvmd check-config /etc/topolvm/lvmd.yaml && "
                    f"systemctl start {sockets} lvmd.service")
         plane.kubectl("delete", "csidriver", DRIVER)
-        rendered = plane.kubectl("kustomize", cls.stage.repository / _FORMER_OVERLAY)
+        rendered = plane.kubectl("kustomize", cls.fixture.repository / _FORMER_OVERLAY)
         plane.kubectl("apply", "--filename=-", input=rendered)
-        cls.stage.wait_until_rolled_out()
+        cls.fixture.wait_until_rolled_out()
 
     def test_a_claim_is_bound_and_deleted(self) -> None:
         """[C-POD-5]"""
         node = f"/apis/storage.k8s.io/v1/csinodes/{NODE}"
         self.eventually("kubelet has registered the driver", lambda: [_FORMER] == [
-            driver["name"] for driver in (self.stage.plane.read(node) or {})["spec"]["drivers"] or []],
-            lambda: self.stage.plane.read(node))
-        classes = self.stage.repository / "packaging/kubernetes/csi/examples/storage-classes.yaml"
+            driver["name"] for driver in (self.fixture.plane.read(node) or {})["spec"]["drivers"] or []],
+            lambda: self.fixture.plane.read(node))
+        classes = self.fixture.repository / "packaging/kubernetes/csi/examples/storage-classes.yaml"
         text = classes.read_text(encoding="utf-8").replace(DRIVER, _FORMER)
-        self.stage.plane.kubectl("apply", "--filename=-",
+        self.fixture.plane.kubectl("apply", "--filename=-",
                                  input=text.replace("name: lvmd-", "name: former-"))
         claim = self.make_claim("former-thin")
         self.start_pod("sleep infinity")
         volume = f"/apis/{_FORMER}/v1/logicalvolumes/{claim.volume_name}"
-        handle = (self.stage.plane.read(volume) or {})["status"]["volumeID"]
+        handle = (self.fixture.plane.read(volume) or {})["status"]["volumeID"]
         self.assertEqual(claim.volume()["spec"]["csi"]["driver"], _FORMER)
         claim.request("320Mi")
         self.eventually("the volume has grown",
-                        lambda: (self.stage.plane.read(volume) or {})["status"]["currentSize"]
-                        == "320Mi", lambda: self.stage.plane.read(volume))
+                        lambda: (self.fixture.plane.read(volume) or {})["status"]["currentSize"]
+                        == "320Mi", lambda: self.fixture.plane.read(volume))
         self.delete_pod()
         claim.delete()
         self.wait_until_removed(claim)
-        self.assertIsNone(self.stage.plane.read(volume))
-        self.assertNotIn(handle, self.stage.node.shell(
+        self.assertIsNone(self.fixture.plane.read(volume))
+        self.assertNotIn(handle, self.fixture.node.shell(
             f"lvs --noheadings --options=lv_name {VOLUME_GROUP}"))

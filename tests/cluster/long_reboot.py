@@ -9,7 +9,7 @@ from typing import Any
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.installation import THIN
 from tools.testbed.cluster.objects import DEVICE, PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
 from .claim_case import ClaimCase
 
@@ -24,11 +24,11 @@ class Reboot(ClaimCase):
                                   {PATH: claim.name})
         target = claim.pod_target(self.run_pod(pod))
         self.assert_passes(claim, "Creating", "Created", "VolumeReady", "Published")
-        boots = [self.stage.node.shell(f"cat {boot}")]
+        boots = [self.fixture.node.shell(f"cat {boot}")]
         self.eventually("the pod has written", lambda: self.written() == boots, self.written)
 
-        self.stage.cut_power()
-        boots.append(self.stage.node.shell(f"cat {boot}"))
+        self.fixture.cut_power()
+        boots.append(self.fixture.node.shell(f"cat {boot}"))
         self.eventually("the pod has written again", lambda: self.written() == boots, self.written)
         handle = claim.handle()
         device = self.device_of(f"/dev/{VOLUME_GROUP}/{handle}")
@@ -46,7 +46,7 @@ class Reboot(ClaimCase):
         if self.pod()["status"]["phase"] != "Running" or "running" not in self.container()["state"]:
             return []
         target = f"/var/lib/kubelet/pods/{self.pod()['metadata']['uid']}/volumes"
-        return self.stage.node.run(f"cat {target}/*/*/mount/boots")[1].split()
+        return self.fixture.node.run(f"cat {target}/*/*/mount/boots")[1].split()
 
     def status(self, found: dict[str, Any]) -> tuple[str, int]:
         return found["status"]["csiStatus"], found["status"]["csiPublications"]
@@ -71,10 +71,10 @@ class RawBlock(Reboot):
         handle = claim.handle()
         device = f"/dev/{VOLUME_GROUP}/{handle}"
         self.eventually("the pod has written",
-                        lambda: self.stage.node.shell(f"head --bytes=7 {device}") == "written",
+                        lambda: self.fixture.node.shell(f"head --bytes=7 {device}") == "written",
                         lambda: self.pod()["status"])
         before = self.container()["containerID"]
-        self.stage.cut_power()
+        self.fixture.cut_power()
         self.eventually("the pod runs again",
                         lambda: "running" in self.container()["state"]
                         and self.container()["containerID"] != before,

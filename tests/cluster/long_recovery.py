@@ -27,7 +27,7 @@ class Clusters(RecoveryCase):
 
     def test_a_restored_etcd(self) -> None:
         """[R-KUBE-16]"""
-        plane, saved = self.stage.plane, self.directory / "etcd"
+        plane, saved = self.fixture.plane, self.directory / "etcd"
         self.written_claim()
         plane.restart(lambda data: shutil.copytree(data, saved))
         client = Client(plane)
@@ -36,20 +36,20 @@ class Clusters(RecoveryCase):
                         {"metadata": {"labels": {"revision": str(number)}}})
         newer = self.create_volume("newer", 240)
         plane.restart(lambda data: (shutil.rmtree(data), shutil.copytree(saved, data)))
-        self.addCleanup(self.stage.controller.restart)
-        self.addCleanup(self.stage.node.shell, "systemctl restart kubelet")
+        self.addCleanup(self.fixture.controller.restart)
+        self.addCleanup(self.fixture.node.shell, "systemctl restart kubelet")
         served = self.create_volume("served", 60)
 
         self.kubectl("create", "--filename=-",
-                     input=self.stage.node.shell(f"lvmctl export --objects-only {newer}"))
+                     input=self.fixture.node.shell(f"lvmctl export --objects-only {newer}"))
         for handle in (newer, served):
-            self.assertEqual(self.stage.controller.call("DeleteVolume", volume_id=handle), "{}")
+            self.assertEqual(self.fixture.controller.call("DeleteVolume", volume_id=handle), "{}")
             self.assertNotIn(handle, self.volumes())
 
     def create_volume(self, name: str, limit: float) -> str:
         """Calls csi-controller directly, because the sidecars do not notice a restore."""
         def attempt() -> str:
-            return self.stage.controller.call("CreateVolume", name=name, volume_capabilities=_BLOCK,
+            return self.fixture.controller.call("CreateVolume", name=name, volume_capabilities=_BLOCK,
                                               capacity_range={"required_bytes": 8 * MIB})
 
         self.eventually("a volume is created", lambda: "volumeId" in attempt(), attempt, limit)
@@ -77,7 +77,7 @@ class Clusters(RecoveryCase):
             self.create(manifest)
         self.follow_on_node("recover-export")
         self.follow("recover-create")
-        self.stage.node.write("/root/password", "of the tests")
+        self.fixture.node.write("/root/password", "of the tests")
         self.follow_on_node("recover-export-backups", LOCATION=REPOSITORIES, STORAGE=STORAGE,
                             CLAIM="default/plain")
         self.follow("recover-create-backups")
@@ -87,7 +87,7 @@ class Clusters(RecoveryCase):
         [backup] = (each["metadata"]["name"] for each in self.get("volumesnapshots")["items"])
         self.wait_for_snapshot(backup)
         self.create(objects.claim("restored", THIN, "64Mi", source=objects.of_snapshot(backup)))
-        found = [Claim(self.stage.plane, each["metadata"]["name"]) for each in claims]
+        found = [Claim(self.fixture.plane, each["metadata"]["name"]) for each in claims]
         for claim in found:
             self.follow("recover-policy", PV=claim.read()["spec"]["volumeName"])
             claim.request("128Mi")
@@ -105,17 +105,17 @@ class Clusters(RecoveryCase):
 
     def rebuild_cluster(self) -> None:
         """The pods of the old cluster still run."""
-        stage = self.stage
-        stage.controller.stop()
-        stage.plane.restart(shutil.rmtree)
-        stage.controller.token = installation.install(stage.plane, paths.CACHE / "go", self.manifests)
+        fixture = self.fixture
+        fixture.controller.stop()
+        fixture.plane.restart(shutil.rmtree)
+        fixture.controller.token = installation.install(fixture.plane, paths.CACHE / "go", self.manifests)
         self.install_storage()
         self.join(NODE)
-        stage.controller.start()
+        fixture.controller.start()
 
     def join(self, name: str) -> None:
         """Registers the host under this name."""
-        [node] = self.stage.nodes
+        [node] = self.fixture.nodes
         node.node.shell("systemctl stop kubelet")
         node.name = name
         node.start_kubelet()
@@ -130,17 +130,17 @@ class Clusters(RecoveryCase):
         handle = claim.handle()
         checksum = self.checksum(handle)
         for old, new in ((NODE, SECOND_NODE), (SECOND_NODE, NODE)):
-            self.assertIn("availableCapacity", self.stage.controller.call("GetCapacity"))
+            self.assertIn("availableCapacity", self.fixture.controller.call("GetCapacity"))
             self.join(new)
-            self.assertEqual(json.loads(self.stage.controller.call("GetCapacity")),
+            self.assertEqual(json.loads(self.fixture.controller.call("GetCapacity")),
                              {"maximumVolumeSize": "0"})
-            self.assertIn(f"Node {new} has the label", self.stage.controller.call(
+            self.assertIn(f"Node {new} has the label", self.fixture.controller.call(
                 "CreateVolume", name="refused", volume_capabilities=_BLOCK))
 
-            self.stage.node.shell(f"sed -i 's/node-name: {old}/node-name: {new}/' /etc/topolvm/lvmd.yaml")
+            self.fixture.node.shell(f"sed -i 's/node-name: {old}/node-name: {new}/' /etc/topolvm/lvmd.yaml")
             self.follow_on_node("recover-export")
             self.follow("recover-rename", OLD=old, NEW=new)
-            self.stage.node.shell("systemctl restart lvmd kubelet")
+            self.fixture.node.shell("systemctl restart lvmd kubelet")
             self.start_pod("sleep infinity")
             self.assertEqual(self.in_pod(f"head -c 1048576 {DEVICE} | sha256sum"), checksum)
             self.delete_pod()

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from tools.testbed import paths
 from tools.testbed.cluster import topolvm
-from tools.testbed.cluster.stage import MAKE_GROUP, lvmd_yaml
-from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.fixture import MAKE_GROUP, lvmd_yaml
+from tools.testbed.cluster.fixtures import say
 from tools.testbed.cluster.topolvm import TopolvmNode
 from tools.testbed.kube import NODE, ControlPlane
 from tools.testbed.node import Node

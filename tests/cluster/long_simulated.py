@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any
 
-from tests.e2e.stage_case import StageCase
+from tests.e2e.fixture_case import FixtureCase
 from tools.testbed import helm, paths
 from tools.testbed.cluster import csi_controller, installation, objects, simulation
 from tools.testbed.cluster.controller import Controller
@@ -18,7 +18,7 @@ from tools.testbed.cluster.installation import AT_ONCE, THIN
 from tools.testbed.cluster.simulation import (
     CAPACITIES, CLAIMS, GIB, PERSISTENT_VOLUMES, PODS, VOLUMES, SimulatedNodes,
 )
-from tools.testbed.cluster.stages import kept, say
+from tools.testbed.cluster.fixtures import kept, say
 from tools.testbed.kube import ControlPlane
 from tools.testbed.kube.client import Client, Object, in_parallel
 
@@ -30,7 +30,7 @@ _GRACE_SECONDS = 8
 _CLASSES = 3
 
 
-class SimulatedStage:
+class SimulatedFixture:
     def __init__(self) -> None:
         self.workdir = paths.LOGS / f"{paths.SUITE}.kubernetes"
         shutil.rmtree(self.workdir, ignore_errors=True)
@@ -53,20 +53,20 @@ class SimulatedStage:
 
 
 @functools.cache
-def _stage() -> SimulatedStage:
-    return kept(SimulatedStage)
+def _fixture() -> SimulatedFixture:
+    return kept(SimulatedFixture)
 
 
-class SimulatedCase(StageCase):
+class SimulatedCase(FixtureCase):
     """Each case has its own nodes and its own run of csi-controller."""
 
-    stage: SimulatedStage
+    fixture: SimulatedFixture
     # Kubernetes deletes the pods of a deleted node after a minute or more.
     limit_seconds = 420.0
 
     def setUp(self) -> None:
-        self.stage = _stage()
-        self.client = self.stage.client
+        self.fixture = _fixture()
+        self.client = self.fixture.client
         self.nodes = self.enterContext(SimulatedNodes(self.client))
         self.addCleanup(self.remove_everything)
         self.addCleanup(lambda: self.assertEqual(self.nodes.errors, []))
@@ -75,7 +75,7 @@ class SimulatedCase(StageCase):
         """Returns once the scheduler can know the capacity of these nodes."""
         self.nodes.add(rooms)
         self.enterContext(Controller(
-            self.stage.plane, self.stage.token, self.stage.workdir, say,
+            self.fixture.plane, self.fixture.token, self.fixture.workdir, say,
             # The chart's interval, because a shorter one would hide a stale capacity.
             {"csi-controller": flags, "csi-provisioner": ()}))
         self.wait("the capacities are published",
@@ -96,7 +96,7 @@ class SimulatedCase(StageCase):
 
     def read(self, path: str, name: str) -> Object:
         """Empty if there is no such object."""
-        return self.stage.plane.read(f"{path}/{name}") or {}
+        return self.fixture.plane.read(f"{path}/{name}") or {}
 
     def claim(self, name: str, source: dict[str, str] | None = None, kind: str = THIN) -> None:
         self.client.must("POST", CLAIMS, objects.claim(name, kind, "1Gi", source=source))
@@ -298,7 +298,7 @@ class DeletedNodes(SimulatedCase):
 
     def enable_claim_deletion(self) -> None:
         """Applies the rights and the policy that the chart has with this option, for one case."""
-        plane = self.stage.plane
+        plane = self.fixture.plane
         rendered = helm.run(
             "template", "lvmd", helm.CHART, f"--namespace={csi_controller.NAMESPACE}",
             "--set=controller.deletedNodes.deleteClaims=true",
@@ -311,4 +311,4 @@ class DeletedNodes(SimulatedCase):
         plane.kubectl("apply", "--filename=-", input=rendered)
 
     def may_delete_claims(self) -> bool:
-        return self.stage.plane.call("DELETE", f"{CLAIMS}/none", self.stage.token).status != 403
+        return self.fixture.plane.call("DELETE", f"{CLAIMS}/none", self.fixture.token).status != 403

@@ -8,12 +8,12 @@ from dataclasses import dataclass
 
 from tests import documents
 from tests.e2e.kubernetes_document import run_block
-from tools.testbed.cluster import objects, swap_stage
+from tools.testbed.cluster import objects, swap_fixture
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import AT_ONCE, THICK, THIN_XFS
 from tools.testbed.cluster.objects import BLOCK_WRITER, DEVICE, PATH, WRITER
-from tools.testbed.cluster.stage import VOLUME_GROUP
-from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.fixture import VOLUME_GROUP
+from tools.testbed.cluster.fixtures import say
 from tools.testbed.cluster.topolvm import NODE_FINALIZER
 from tools.testbed.kube import NODE
 
@@ -50,38 +50,38 @@ class Writer:
 
 
 class Swap(ClaimCase):
-    stage: swap_stage.SwapStage
+    fixture: swap_fixture.SwapFixture
     # Beside the writers, TopoLVM needs minutes for one pod on a slow emulated node.
     limit_seconds = 300
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.stage = swap_stage.shared()
+        cls.fixture = swap_fixture.shared()
 
     def test_pods_write_on_while_lvmd_takes_over(self) -> None:
         """[E-PEER-3, P-CSI-24, P-CSI-37..39, P-CSI-41, P-CSI-43, C-GROW-1, C-DELETE-1, R-CSI-3]"""
-        self.stage.become_topolvm()
+        self.fixture.become_topolvm()
         ext4, xfs, block = writers = self.start_writers()
         spare = self.start_writer(THICK, "-spare")
         self.assertEqual([mount.target for mount in ext4.mounts], [ext4.target])
         self.assertIn(NODE_FINALIZER, self.node_finalizers())
 
-        self.stage.replace_controller()
+        self.fixture.replace_controller()
         # A node with TopoLVM beside csi-controller.
         mixed = self.make_claim(AT_ONCE, suffix="-mixed")
         self.wait_until_bound(mixed)
         self.assert_undisturbed(*writers, spare)
 
-        self.stage.take_topolvm_off_the_node()
+        self.fixture.take_topolvm_off_the_node()
         self.run_block("migration-leave")
-        self.stage.start_lvmd_on_the_node()
+        self.fixture.start_lvmd_on_the_node()
         self.assert_gap()
         self.assert_undisturbed(*writers, spare)
         for writer in writers:
             self.assertEqual(self.host_mounts(writer.device), writer.mounts)
             self.wait_for_published(writer.claim)
         # As TopoLVM's webhook did before version 0.41.
-        self.stage.plane.kubectl("patch", "pvc", spare.claim.name,
+        self.fixture.plane.kubectl("patch", "pvc", spare.claim.name,
                                  '--patch={"metadata":{"finalizers":["topolvm.io/pvc"]}}')
         self.assertIn("topolvm.io/pvc", spare.claim.read()["metadata"]["finalizers"])
         self.run_block("migration-finalizers")
@@ -105,7 +105,7 @@ class Swap(ClaimCase):
 
     def test_pods_write_on_while_topolvm_returns(self) -> None:
         """[E-PEER-3, P-CLI-11, P-CSI-2]"""
-        self.stage.become_lvmd()
+        self.fixture.become_lvmd()
         writers = self.start_writers()
         self.assertEqual([writer.staging in [mount.target for mount in writer.mounts]
                           for writer in writers], [True, True, False])
@@ -115,21 +115,21 @@ class Swap(ClaimCase):
         self.wait_until_bound(later)
         self.check_stopped_lvmd(later)
 
-        self.stage.take_lvmd_off_the_node()
+        self.fixture.take_lvmd_off_the_node()
         # The pods of the gap: one starts, and one ends.
         self.create(objects.pod(later.name, "sleep infinity", {PATH: later.name}))
-        self.stage.plane.kubectl("delete", "pod", idle.name, "--wait=false")
+        self.fixture.plane.kubectl("delete", "pod", idle.name, "--wait=false")
         self.wait_for_event(self.pod(later.name)["metadata"]["uid"], "FailedMount", _NOT_REGISTERED)
-        self.assertIn("0 left", self.stage.release_staging())
+        self.assertIn("0 left", self.fixture.release_staging())
         for writer in writers:
             self.assertEqual(self.host_mounts(writer.device),
                              [mount for mount in writer.mounts if mount.target != writer.staging])
-        self.assertEqual(self.stage.node.run("systemctl is-active lvmd.service")[1], "inactive")
-        self.stage.start_topolvm_on_the_node()
+        self.assertEqual(self.fixture.node.run("systemctl is-active lvmd.service")[1], "inactive")
+        self.fixture.start_topolvm_on_the_node()
         self.assert_gap()
         self.wait_for_pod(later.name)
-        self.stage.plane.kubectl("wait", "--for=delete", f"pod/{idle.name}", "--timeout=150s")
-        self.stage.restore_controller()
+        self.fixture.plane.kubectl("wait", "--for=delete", f"pod/{idle.name}", "--timeout=150s")
+        self.fixture.restore_controller()
         self.assert_undisturbed(*writers)
 
         for writer in writers:
@@ -166,7 +166,7 @@ class Swap(ClaimCase):
             self.assertEqual(self.container(writer.pod)["containerID"], writer.container)
 
     def assert_gap(self) -> None:
-        gap = self.stage.gap()
+        gap = self.fixture.gap()
         say(f"kubelet knew no driver for {gap:.1f} s")
         self.assertLess(gap, _GAP_SECONDS)
 
@@ -180,7 +180,7 @@ class Swap(ClaimCase):
 
     def check_restart_of_kubelet(self, *writers: Writer) -> None:
         """kubelet stages and publishes all volumes again."""
-        self.stage.restart_kubelet()
+        self.fixture.restart_kubelet()
         staged = [writer for writer in writers if writer.target.endswith("/mount")]
         self.eventually("all file systems are staged", lambda: all(
             writer.staging in [mount.target for mount in self.host_mounts(writer.device)]
@@ -197,7 +197,7 @@ class Swap(ClaimCase):
 
     def has_grown(self, writer: Writer) -> bool:
         # Without a change of the pod, kubelet looks at its volumes once a minute.
-        self.stage.plane.kubectl("annotate", "pod", writer.pod, "--overwrite",
+        self.fixture.plane.kubectl("annotate", "pod", writer.pod, "--overwrite",
                                  f"case=look-{self.numbers(writer.numbers)}")
         return bool(writer.claim.read()["status"]["capacity"]["storage"] == _LARGER)
 
@@ -222,18 +222,18 @@ class Swap(ClaimCase):
 
     def check_stopped_lvmd(self, claim: Claim) -> None:
         """While systemd holds the sockets, a stopped lvmd starts with kubelet's next call."""
-        self.stage.reconciler.stop()  # It calls lvmd, too.
-        self.stage.node.shell("systemctl stop lvmd.service")
-        self.assertEqual(self.stage.node.run("systemctl is-active lvmd.service")[1], "inactive")
+        self.fixture.reconciler.stop()  # It calls lvmd, too.
+        self.fixture.node.shell("systemctl stop lvmd.service")
+        self.assertEqual(self.fixture.node.run("systemctl is-active lvmd.service")[1], "inactive")
         name = f"{self.name}-call"
         self.run_pod(objects.pod(name, "sleep infinity", {PATH: claim.name}))
-        self.assertEqual(self.stage.node.run("systemctl is-active lvmd.service")[1], "active")
+        self.assertEqual(self.fixture.node.run("systemctl is-active lvmd.service")[1], "active")
         self.delete_pod(name)
-        self.stage.node.shell("systemctl stop lvmd.service")
-        code, output = self.stage.node.run("lvmd csi release-staging")
+        self.fixture.node.shell("systemctl stop lvmd.service")
+        code, output = self.fixture.node.run("lvmd csi release-staging")
         self.assertEqual(code, 1, output)
         self.assertIn("systemctl stop", output)
-        self.stage.reconciler.start()
+        self.fixture.reconciler.start()
 
     def remove(self, writer: Writer) -> None:
         """Pod and claim end, and with them the LV."""
@@ -244,7 +244,7 @@ class Swap(ClaimCase):
         self.assertNotIn(handle, self.logical_volumes())
 
     def logical_volumes(self) -> list[str]:
-        return self.stage.node.shell(
+        return self.fixture.node.shell(
             f"lvs --noheadings --options=lv_name {VOLUME_GROUP}").split()
 
     def wait_for_published(self, claim: Claim) -> None:
@@ -252,11 +252,11 @@ class Swap(ClaimCase):
             "status", {}).get("csiStatus") == "Published", self.shown(claim))
 
     def node_finalizers(self) -> list[str]:
-        node = self.stage.plane.read(f"/api/v1/nodes/{NODE}") or {}
+        node = self.fixture.plane.read(f"/api/v1/nodes/{NODE}") or {}
         return list(node["metadata"].get("finalizers", []))
 
     def run_block(self, name: str) -> None:
         """Runs a block of docs/migration.md unchanged."""
         block = documents.block(name)
-        done = run_block(self.stage.plane, block, NODE=NODE)
+        done = run_block(self.fixture.plane, block, NODE=NODE)
         self.assertEqual(done.returncode, 0, f"{block}\n{done.stdout}")

@@ -14,7 +14,7 @@ from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import THICK, THIN
 from tools.testbed.cluster.objects import PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
 from .claim_case import MIB, SIZE
 from .two_nodes_case import CHECK, WRITE, TwoNodesCase
@@ -47,7 +47,7 @@ class Placement(TwoNodesCase):
         self.assert_is_on(waiting, self.second)
 
     def wait_for_capacities(self) -> None:
-        for node in self.stage.nodes:
+        for node in self.fixture.nodes:
             self.wait_for_capacity(node)
 
 
@@ -123,13 +123,13 @@ class OtherNode(TwoNodesCase):
         self.create(objects.snapshot(self.name, source.name, STORED))
         self.wait_for_snapshot(self.name)
         rights = COMPONENT / "rbac.yaml"
-        self.addCleanup(self.stage.plane.apply, rights)
-        self.stage.plane.kubectl("patch", "clusterrole", "lvmd-reconciler-snapshots", "--type=json",
+        self.addCleanup(self.fixture.plane.apply, rights)
+        self.fixture.plane.kubectl("patch", "clusterrole", "lvmd-reconciler-snapshots", "--type=json",
                                  '--patch=[{"op": "remove", "path": "/rules/1"}]')
         restored = self.make_claim(THICK, SIZE, "-restored", objects.of_snapshot(self.name))
         pod = self.start(restored, CHECK)
         self.wait_for_event(pod, "FailedMount", "is not fully restored")
-        self.stage.plane.apply(rights)
+        self.fixture.plane.apply(rights)
         self.wait_for_pod(restored.name)
         self.assert_has(restored.name, sums)
 
@@ -158,10 +158,10 @@ class OtherNode(TwoNodesCase):
     def pause_store(self) -> None:
         """Until `resume_store`, the store accepts connections and answers nothing."""
         self.addCleanup(self.resume_store)
-        os.kill(self.stage.store.pid, signal.SIGSTOP)
+        os.kill(self.fixture.store.pid, signal.SIGSTOP)
 
     def resume_store(self) -> None:
-        os.kill(self.stage.store.pid, signal.SIGCONT)
+        os.kill(self.fixture.store.pid, signal.SIGCONT)
 
     def restore_of(self, claim: Claim) -> dict[str, Any]:
         return claim.logical_volume()["status"]["snapshot"]

@@ -8,9 +8,9 @@ from typing import Any
 from tools.testbed.cluster import csi_controller, objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.objects import WRITER
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
-from . import pod_stage
+from . import pod_fixture
 from .kill_case import KillCase
 
 # Classes of packaging/kubernetes/csi/examples.
@@ -23,25 +23,25 @@ _CONTENTS = "/apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents"
 
 
 class PodCase(KillCase):
-    stage: pod_stage.PodStage
+    fixture: pod_fixture.PodFixture
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.stage = pod_stage.shared()
+        cls.fixture = pod_fixture.shared()
 
     def delete(self, pod: str, namespace: str) -> None:
         """Begins to delete the pod of the driver."""
-        self.stage.plane.kubectl("delete", "pod", pod, f"--namespace={namespace}", "--wait=false")
+        self.fixture.plane.kubectl("delete", "pod", pod, f"--namespace={namespace}", "--wait=false")
 
     def holder(self, lease: str) -> str:
         """The pod of the leader."""
-        found = self.stage.plane.read("/apis/coordination.k8s.io/v1/namespaces/"
+        found = self.fixture.plane.read("/apis/coordination.k8s.io/v1/namespaces/"
                                       f"{csi_controller.NAMESPACE}/leases/{lease}") or {}
         return str(found.get("spec", {}).get("holderIdentity", ""))
 
     def controller(self, name: str) -> dict[str, Any]:
         """The pod of csi-controller with this name."""
-        [found] = [pod for pod in self.stage.controllers() if pod["metadata"]["name"] == name]
+        [found] = [pod for pod in self.fixture.controllers() if pod["metadata"]["name"] == name]
         return found
 
     def restarts(self, pod: str, container: str) -> int:
@@ -73,7 +73,7 @@ class PodCase(KillCase):
     def wait_until_content_is_gone(self, snapshot: str) -> None:
         """Waits until the snapshot has no VolumeSnapshotContent."""
         def contents() -> list[dict[str, Any]]:
-            return [entry for entry in (self.stage.plane.read(_CONTENTS) or {})["items"]
+            return [entry for entry in (self.fixture.plane.read(_CONTENTS) or {})["items"]
                     if entry["spec"]["volumeSnapshotRef"]["name"] == snapshot]
 
         self.eventually(f"the content of the snapshot {snapshot} is gone", lambda: not contents(),
@@ -90,13 +90,13 @@ class PodCase(KillCase):
         """Of these claims each has one PersistentVolume, one LogicalVolume and one LV, and so many
         snapshots have a LogicalVolume and an LV. There is no other one."""
         names = sorted(claim.volume_name for claim in claims)
-        plane = self.stage.plane
+        plane = self.fixture.plane
         volumes = (plane.read("/api/v1/persistentvolumes") or {})["items"]
         self.assertEqual(sorted(entry["metadata"]["name"] for entry in volumes), names)
         logical = (plane.read("/apis/topolvm.io/v1/logicalvolumes") or {})["items"]
         self.assertEqual(sorted(entry["metadata"]["name"] for entry in logical
                                 if not entry["metadata"]["name"].startswith("snapshot-")), names)
         self.assertEqual(len(logical), len(names) + snapshots)
-        lvs = self.stage.node.shell(f"lvs --noheadings --options=lv_name {VOLUME_GROUP}").split()
+        lvs = self.fixture.node.shell(f"lvs --noheadings --options=lv_name {VOLUME_GROUP}").split()
         self.assertEqual(sorted(lvs), sorted(
             ["pool", *(entry["status"]["volumeID"] for entry in logical)]))

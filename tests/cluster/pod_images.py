@@ -8,7 +8,7 @@ from pathlib import Path
 from tools.image import PROGRAMS, build_image, debian, oci
 from tools.image.tree import File, Tree
 from tools.testbed import paths
-from tools.testbed.cluster import stage
+from tools.testbed.cluster import fixture
 from tools.testbed.go.build import build
 from tools.testbed.kube import ControlPlane
 
@@ -32,7 +32,7 @@ def pack(names: set[str], output: Path) -> None:
     and those of the sidecars from their programs."""
     for name in sorted(names):
         program = program_of(name)
-        stage.say(f"packing the image {name}")
+        fixture.say(f"packing the image {name}")
         if program in PROGRAMS:
             made = build_image(paths.INSTALL_TREE, program, output)
             assert made.name == name, f"the manifests have {name} instead of {made.name}"
@@ -43,7 +43,7 @@ def pack(names: set[str], output: Path) -> None:
 def _of_sidecar(program: str, name: str) -> bytes:
     """As the project's own image, it has one static program and no user."""
     tree = Tree()
-    tree.add(f"/{program}", File(build(program, paths.CACHE / "go", stage.say).read_bytes(), 0o755))
+    tree.add(f"/{program}", File(build(program, paths.CACHE / "go", fixture.say).read_bytes(), 0o755))
     archive, _ = oci.archive(tree.tar(time=0), oci.Description(
         name, debian.described("libc6").architecture, time=0,
         config={"Entrypoint": [f"/{program}"]}))

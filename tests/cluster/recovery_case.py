@@ -14,7 +14,7 @@ from tests import documents
 from tests.e2e.online_snapshots import CLASS, REPOSITORIES, SECRET, OnlineSnapshots
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
 from .claim_case import ClaimCase
 
@@ -36,7 +36,7 @@ class RecoveryCase(ClaimCase):
 
     @classmethod
     def install_storage(cls) -> None:
-        online = OnlineSnapshots(cls.stage.plane)
+        online = OnlineSnapshots(cls.fixture.plane)
         online.install_component()
         online.install_storage({"provider": "local",
                                 "local": {"path": REPOSITORIES, "secretName": SECRET}})
@@ -45,12 +45,12 @@ class RecoveryCase(ClaimCase):
 
     @classmethod
     def run_with(cls, *flags: str) -> None:
-        cls.stage.reconciler.set_flags(*flags)
-        cls.stage.reconciler.restart()
+        cls.fixture.reconciler.set_flags(*flags)
+        cls.fixture.reconciler.restart()
 
     def setUp(self) -> None:
         super().setUp()
-        self.kubectl = self.stage.plane.kubectl
+        self.kubectl = self.fixture.plane.kubectl
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def get(self, *words: str) -> dict[str, Any]:
@@ -62,7 +62,7 @@ class RecoveryCase(ClaimCase):
 
     def follow(self, block: str, **variables: str) -> None:
         """Runs a block of the guide with kubectl."""
-        plane = self.stage.plane
+        plane = self.fixture.plane
         subprocess.run(["bash", "-ec", documents.block(block)], cwd=self.directory, check=True,
                        timeout=300, env={"PATH": f"{plane.kubectl_program.parent}:{os.defpath}",
                                          "KUBECONFIG": str(plane.kubeconfig), **variables})
@@ -70,31 +70,31 @@ class RecoveryCase(ClaimCase):
     def follow_on_node(self, block: str, **variables: str) -> None:
         """Runs a block of the guide on the node, and fetches the file that it writes."""
         script = documents.block(block).replace("sudo ", "")
-        self.stage.node.shell(
+        self.fixture.node.shell(
             "cd /root; " + "".join(f"{key}={shlex.quote(value)}; " for key, value in variables.items())
             + script)
         name = script.rpartition(">")[2].strip()
-        (self.directory / name).write_text(self.stage.node.shell(f"cat /root/{name}"))
+        (self.directory / name).write_text(self.fixture.node.shell(f"cat /root/{name}"))
 
     def volumes(self) -> dict[str, str]:
         """The sizes of the LVs, such as 8.00m, by name."""
-        text = self.stage.node.shell(f"lvs --noheadings --units m -o name,size {VOLUME_GROUP}")
+        text = self.fixture.node.shell(f"lvs --noheadings --units m -o name,size {VOLUME_GROUP}")
         return dict(line.split() for line in text.splitlines() if line.split()[0] != "pool")
 
     def wait_for_volumes(self, expected: dict[str, str]) -> None:
         self.eventually(f"the LVs are {expected}", lambda: self.volumes() == expected, self.volumes)
 
     def checksum(self, handle: str) -> str:
-        return self.stage.node.shell(f"head --bytes=1M /dev/{VOLUME_GROUP}/{handle} | sha256sum")
+        return self.fixture.node.shell(f"head --bytes=1M /dev/{VOLUME_GROUP}/{handle} | sha256sum")
 
     def backups(self, claim: str) -> list[str]:
         """The IDs of restic's snapshots."""
-        return self.stage.node.shell(f"ls {REPOSITORIES}/default/{claim}/snapshots").split()
+        return self.fixture.node.shell(f"ls {REPOSITORIES}/default/{claim}/snapshots").split()
 
     def written_claim(self, suffix: str = "") -> Claim:
         claim = self.make_claim(THIN_AT_ONCE, "8Mi", suffix)
         self.wait_until_bound(claim)
-        self.stage.node.shell(
+        self.fixture.node.shell(
             f"dd if=/dev/urandom of=/dev/{VOLUME_GROUP}/{claim.handle()} bs=1M count=1 conv=fsync")
         return claim
 

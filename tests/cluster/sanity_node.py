@@ -14,9 +14,9 @@ from tools.testbed.cluster import csi_controller
 from tools.testbed.cluster.daemon_pod import PACKAGING
 from tools.testbed.cluster.installation import DRIVER, reconciler_token
 from tools.testbed.cluster.reconciler_unit import ReconcilerUnit
-from tools.testbed.cluster.stage import GROUP, lvmd_yaml
-from tools.testbed.cluster.stages import say
-from tools.testbed.cluster.stages import save_journal
+from tools.testbed.cluster.fixture import GROUP, lvmd_yaml
+from tools.testbed.cluster.fixtures import say
+from tools.testbed.cluster.fixtures import save_journal
 from tools.testbed.go.build import build
 from tools.testbed.kube import NODE, ControlPlane
 from tools.testbed.node import Node

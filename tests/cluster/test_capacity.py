@@ -17,7 +17,7 @@ _LEFT = 512 * MIB
 class Capacity(ClaimCase):
     def test_a_claim_waits_for_space(self) -> None:
         """[E-FLOW-10, C-CAPA-1, C-CAPA-2, C-PLACE-1, C-PLACE-3, R-CAP-1]"""
-        [node] = self.stage.nodes
+        [node] = self.fixture.nodes
         self.wait_for_capacity(node)
         self.assertEqual(set(self.capacities(node.name)), {THICK, THIN, THIN_XFS})
         self.fill(node, _LEFT)

@@ -10,7 +10,7 @@ from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import DRIVER, THICK, THIN
 from tools.testbed.cluster.objects import DEVICE, PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 from tools.testbed.kube import NODE
 
 from .claim_case import MIB, SIZE, ClaimCase
@@ -81,16 +81,16 @@ class Claims(ClaimCase):
         """[E-FLOW-1, E-FLOW-5]"""
         claim = self.make_claim_at_once()
         handle = claim.handle()
-        self.stage.plane.kubectl("patch", "persistentvolume", claim.volume_name,
+        self.fixture.plane.kubectl("patch", "persistentvolume", claim.volume_name,
                                  '--patch={"spec":{"persistentVolumeReclaimPolicy":"Retain"}}')
         claim.delete()
         self.eventually("the volume is released",
                         lambda: claim.volume()["status"]["phase"] == "Released", self.shown(claim))
-        self.stage.node.shell(f"lvs {VOLUME_GROUP}/{handle}")
+        self.fixture.node.shell(f"lvs {VOLUME_GROUP}/{handle}")
         self.assert_passes(claim)
         claim.object.annotate("lvmd.io/destroy", handle)
         for kind in ("persistentvolume", "logicalvolumes.topolvm.io"):
-            self.stage.plane.kubectl("delete", kind, claim.volume_name, "--timeout=90s")
+            self.fixture.plane.kubectl("delete", kind, claim.volume_name, "--timeout=90s")
         self.assert_removed(claim, handle)
 
     def check_binding(self, claim: Claim) -> None:
@@ -119,7 +119,7 @@ class Claims(ClaimCase):
         [term] = spec["nodeAffinity"]["required"]["nodeSelectorTerms"]
         self.assertEqual(term["matchExpressions"], [
             {"key": f"topology.{DRIVER}/node", "operator": "In", "values": [NODE]}])
-        attachments = self.stage.plane.read("/apis/storage.k8s.io/v1/volumeattachments")
+        attachments = self.fixture.plane.read("/apis/storage.k8s.io/v1/volumeattachments")
         self.assertEqual((attachments or {})["items"], [])
 
     def check_volume(self, claim: Claim) -> None:
@@ -131,10 +131,10 @@ class Claims(ClaimCase):
         self.assertEqual(claim.handle(), found["metadata"]["uid"])
         self.assertEqual((status["currentSize"], status["csiPublications"]), (SIZE, 1))
         self.assertNotIn("csiFailure", status)
-        size = self.stage.node.shell(f"lvs --noheadings --nosuffix --units=b --options=lv_size "
+        size = self.fixture.node.shell(f"lvs --noheadings --nosuffix --units=b --options=lv_size "
                                      f"{VOLUME_GROUP}/{claim.handle()}")
         self.assertEqual(int(size), 256 * MIB)
-        tags = self.stage.node.shell(f"lvs --noheadings -o lv_tags {VOLUME_GROUP}/{claim.handle()}")
+        tags = self.fixture.node.shell(f"lvs --noheadings -o lv_tags {VOLUME_GROUP}/{claim.handle()}")
         self.assertIn(f"lvmd.v1:claim=default/{claim.name}", tags.strip().split(","))
 
 
@@ -153,7 +153,7 @@ class RawBlock(ClaimCase):
         self.assertEqual(self.in_pod(f"blockdev --getsize64 {DEVICE}"), str(256 * MIB))
         handle = claim.handle()
         self.assertEqual(
-            self.stage.node.shell(f"head --bytes=7 /dev/{VOLUME_GROUP}/{handle}"), "written")
+            self.fixture.node.shell(f"head --bytes=7 /dev/{VOLUME_GROUP}/{handle}"), "written")
         self.delete_pod()
         self.assert_passes(claim, "Created")
         claim.delete()

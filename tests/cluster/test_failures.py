@@ -12,7 +12,7 @@ from tools.testbed.cluster import objects
 from tools.testbed.cluster.installation import THICK
 from tools.testbed.cluster.logical_volume import LogicalVolume
 from tools.testbed.cluster.objects import PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 from tools.testbed.kube import NODE
 
 from .claim_case import ClaimCase
@@ -22,12 +22,12 @@ from .claim_case import ClaimCase
 class Failures(ClaimCase):
     def test_a_volume_that_cannot_be_created(self) -> None:
         """[E-EDGE-3, R-CSI-3, R-CSI-4, R-CSI-6]"""
-        volume = LogicalVolume(self.stage.plane, self.name)
+        volume = LogicalVolume(self.fixture.plane, self.name)
         self.addCleanup(volume.delete)
         uid = volume.create({"nodeName": NODE, "size": "100Gi", "deviceClass": "thick"})
         self.eventually("the creation fails",
-                        lambda: self.stage.states.of(self.name) == ["Creating", "Failed"],
-                        lambda: f"{self.stage.states.of(self.name)} {volume.read()}")
+                        lambda: self.fixture.states.of(self.name) == ["Creating", "Failed"],
+                        lambda: f"{self.fixture.states.of(self.name)} {volume.read()}")
         self.assert_failure(volume.read() or {}, "CreateVolume", "space")
         self.wait_for_event(uid, "VolumeCreationFailed", "space")
 
@@ -36,7 +36,7 @@ class Failures(ClaimCase):
         """[P-CSI-31, P-MOUNT-4, P-MOUNT-22, R-CSI-3, R-CSI-4, R-CSI-6]"""
         claim = self.make_claim_at_once()
         device = f"/dev/{VOLUME_GROUP}/{claim.handle()}"
-        self.stage.node.shell(f"mkswap {device} && udevadm settle")
+        self.fixture.node.shell(f"mkswap {device} && udevadm settle")
 
         self.create(objects.pod(self.name, "sleep infinity", {PATH: claim.name}))
         self.assert_passes(claim, "Failed")
@@ -44,9 +44,9 @@ class Failures(ClaimCase):
         self.assert_failure(found, "NodeStageVolume", "swap")
         self.wait_for_event(found["metadata"]["uid"], "Observed", "swap")
         self.wait_for_event(self.pod()["metadata"]["uid"], "FailedMount", "swap")
-        self.assertEqual(self.stage.node.run(f"grep {claim.volume_name} /proc/1/mountinfo")[1], "")
+        self.assertEqual(self.fixture.node.run(f"grep {claim.volume_name} /proc/1/mountinfo")[1], "")
 
-        self.stage.node.shell(
+        self.fixture.node.shell(
             f"dd if=/dev/zero of={device} bs=1M count=1 conv=fsync && udevadm settle")
         self.wait_for_pod(self.name)
         self.assert_passes(claim, "VolumeReady", "Published")
@@ -61,16 +61,16 @@ class Failures(ClaimCase):
         self.create(pod)
         uid = self.pod()["metadata"]["uid"]
         target = claim.pod_target(uid)
-        self.addCleanup(self.stage.node.run, f"chattr -i {target}; rm --force {target}")
+        self.addCleanup(self.fixture.node.run, f"chattr -i {target}; rm --force {target}")
         # kubelet does not know the pod yet, so it removes the pod's directories unless they hold a
         # file. They are made beside kubelet's `pods`, and one rename brings them in with the file.
         # The file is immutable, because kubelet removes the target of a publication that failed.
         pods, below = target.split(f"/{uid}/")
         draft = f"{pods}-{uid}"
-        self.stage.node.shell(
+        self.fixture.node.shell(
             f"mkdir --parents $(dirname {draft}/{below}) && touch {draft}/{below} && "
             f"chattr +i {draft}/{below} && mv --no-target-directory {draft} {pods}/{uid}")
-        self.stage.plane.kubectl("patch", "pod", self.name, "--type=json",
+        self.fixture.plane.kubectl("patch", "pod", self.name, "--type=json",
                                  '--patch=[{"op": "remove", "path": "/spec/schedulingGates"}]')
         # The reconciler does not write a state that ends while it writes.
         states = self.assert_passes_one_of(claim, ("VolumeReady", "Failed"), ("Failed",))
@@ -81,7 +81,7 @@ class Failures(ClaimCase):
                             "is not a directory")
         self.wait_for_event(self.pod()["metadata"]["uid"], "FailedMount", "is not a directory")
 
-        self.stage.node.shell(f"chattr -i {target} && rm --force {target}")
+        self.fixture.node.shell(f"chattr -i {target} && rm --force {target}")
         self.wait_for_pod(self.name)
         self.assert_passes(claim, "Published")
         self.assertNotIn("csiFailure", claim.logical_volume()["status"])
@@ -93,12 +93,12 @@ class Failures(ClaimCase):
         target = claim.pod_target(self.start_pod("sleep infinity"))
         self.assert_passes(claim, "Creating", "Created", "VolumeReady", "Published")
         holder = self.hold(f"--working-directory={target}")
-        self.stage.plane.kubectl("delete", "pod", self.name, "--wait=false")
+        self.fixture.plane.kubectl("delete", "pod", self.name, "--wait=false")
         self.assert_passes(claim, "Failed")
         found = claim.logical_volume()
         self.assert_failure(found, "NodeUnpublishVolume", "sleep")
         self.wait_for_event(found["metadata"]["uid"], "VolumeUnpublishFailed", "sleep")
-        self.stage.node.shell(f"systemctl stop {holder}")
+        self.fixture.node.shell(f"systemctl stop {holder}")
         self.assert_passes(claim, "VolumeReady", "Created")
 
         handle = claim.handle()
@@ -108,7 +108,7 @@ class Failures(ClaimCase):
         found = claim.logical_volume()
         self.assert_failure(found, "DeleteVolume", handle)
         self.wait_for_event(found["metadata"]["uid"], "VolumeRemovalFailed", handle)
-        self.stage.node.shell(f"systemctl stop {holder}")
+        self.fixture.node.shell(f"systemctl stop {holder}")
         self.assert_passes(claim, "Removed")
         self.assert_removed(claim, handle)
 
@@ -121,12 +121,12 @@ class Failures(ClaimCase):
         claim.request("320Mi")
         self.assert_passes(claim, "Resizing", "Resized")
         holder = self.hold(f"--working-directory={target}")
-        self.stage.plane.kubectl("delete", "pod", self.name, "--wait=false")
+        self.fixture.plane.kubectl("delete", "pod", self.name, "--wait=false")
         self.assert_passes(claim, "Failed")
         found = claim.logical_volume()
         self.assert_failure(found, "NodeUnpublishVolume", "sleep")
         self.wait_for_event(found["metadata"]["uid"], "VolumeFailedAfterExpansion", "sleep")
-        self.stage.node.shell(f"systemctl stop {holder}")
+        self.fixture.node.shell(f"systemctl stop {holder}")
         self.assert_passes(claim, "VolumeReady", "Created")
 
     def assert_failure(self, found: dict[str, Any], call: str, words: str) -> None:

@@ -26,12 +26,12 @@ class Growth(ClaimCase):
         numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
         self.assert_passes(claim, "Creating", "Created", "VolumeReady", "Published")
         self.assertAlmostEqual(self.file_system_bytes(), 240 * MIB, delta=16 * MIB)
-        expansions = self.stage.calls("GrowFileSystem")
+        expansions = self.fixture.calls("GrowFileSystem")
         claim.request(_LARGER)
         self.assert_passes(claim, "Resizing", "Resized")
         # The state Resized follows the expansion of the file system, and only then kubelet can act.
         self.assertAlmostEqual(self.file_system_bytes(), 490 * MIB, delta=22 * MIB)
-        self.assertEqual(self.stage.calls("GrowFileSystem"), expansions + 1)
+        self.assertEqual(self.fixture.calls("GrowFileSystem"), expansions + 1)
         self.assert_grown(claim)
         self.assert_writes_on(numbers)
         self.delete_pod()
@@ -60,7 +60,7 @@ class Growth(ClaimCase):
         claim.request(_LARGER)
         self.assert_grown(claim)
         # Each call of the resizer is another attempt, which csi-controller withdraws.
-        states = self.stage.states.of(claim.volume_name)
+        states = self.fixture.states.of(claim.volume_name)
         self.assertEqual(states[4:6] + states[-2:], ["Resizing", "Failed", "Resizing", "Resized"])
         self.assert_writes_on(numbers)
         # The resizer repeats the first call at once.
@@ -73,7 +73,7 @@ class Growth(ClaimCase):
                         lambda: claim.volume()["spec"]["capacity"]["storage"] == _LARGER,
                         self.shown(claim))
         # Without a change of the pod, kubelet looks at its volumes once a minute.
-        self.stage.plane.kubectl("annotate", "pod", self.name, "case=look")
+        self.fixture.plane.kubectl("annotate", "pod", self.name, "case=look")
         self.eventually("the claim has grown",
                         lambda: claim.read()["status"]["capacity"]["storage"] == _LARGER,
                         lambda: json.dumps(claim.read()["status"], indent=2))

@@ -10,7 +10,7 @@ import pytest
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.installation import THIN
 from tools.testbed.cluster.objects import PATH, WRITER
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
 from .kill_case import KillCase
 
@@ -45,7 +45,7 @@ class Kills(KillCase):
                         lambda: claim.volume()["spec"]["capacity"]["storage"] == _LARGER,
                         self.shown(claim))
         # Without a change of the pod, kubelet looks at its volumes once a minute.
-        self.stage.plane.kubectl("annotate", "pod", self.name, "case=look")
+        self.fixture.plane.kubectl("annotate", "pod", self.name, "case=look")
         self.kill_in_call("NodeExpandVolume")
         self.eventually("the claim has grown",
                         lambda: claim.read()["status"]["capacity"]["storage"] == _LARGER,
@@ -53,10 +53,10 @@ class Kills(KillCase):
         self.assert_writes_on(f"{target}/numbers")
 
         self.stop_at("mounter.gone")
-        self.stage.plane.kubectl("delete", "pod", self.name, "--wait=false")
+        self.fixture.plane.kubectl("delete", "pod", self.name, "--wait=false")
         self.kill_in_call("NodeUnpublishVolume", then="mounter.gone")
         self.kill_in_call("NodeUnstageVolume", after="NodeUnpublishVolume")
-        self.stage.plane.kubectl("wait", "--for=delete", f"pod/{self.name}", "--timeout=90s")
+        self.fixture.plane.kubectl("wait", "--for=delete", f"pod/{self.name}", "--timeout=90s")
         self.eventually("no mount of the volume", lambda: not self.mounts_anywhere(device),
                         lambda: self.mounts_anywhere(device))
         self.stop_at("worker.ran")
@@ -73,10 +73,10 @@ class Kills(KillCase):
         self.create(objects.snapshot(self.name, claim.name))
         self.kill_in_change()
         handle = self.wait_for_snapshot(self.name)["status"]["snapshotHandle"]
-        self.assertEqual(self.stage.node.shell(_VOLUMES).split().count(handle), 1)
+        self.assertEqual(self.fixture.node.shell(_VOLUMES).split().count(handle), 1)
         self.stop_at("worker.ran")
-        self.stage.plane.kubectl("delete", "volumesnapshot", self.name, "--wait=false")
+        self.fixture.plane.kubectl("delete", "volumesnapshot", self.name, "--wait=false")
         self.kill_in_change()
         self.eventually("the volume of the snapshot is gone",
-                        lambda: handle not in self.stage.node.shell(_VOLUMES).split(),
-                        lambda: self.stage.node.shell(_VOLUMES))
+                        lambda: handle not in self.fixture.node.shell(_VOLUMES).split(),
+                        lambda: self.fixture.node.shell(_VOLUMES))

@@ -37,9 +37,9 @@ class Propagation(Case):
         self.assertRegex(self.in_pod("cat /proc/mounts"), rf"(?m)^\S+ {PATH} ext4 rw,")
         self.eventually(
             "the host has the pod's file in both places",
-            lambda: self.stage.node.run(f"cat {staging}/file {target}/file")[1].split()
+            lambda: self.fixture.node.run(f"cat {staging}/file {target}/file")[1].split()
             == ["written", "written"],
-            lambda: self.stage.node.run(f"ls -la {staging} {target}")[1])
+            lambda: self.fixture.node.run(f"ls -la {staging} {target}")[1])
         self.delete_pod()
         self.assert_nothing_is_left(device, staging, target)
 
@@ -51,7 +51,7 @@ class Propagation(Case):
                         lambda: self.numbers(numbers))
         mounts, container = self.host_mounts(device), self.container()["containerID"]
         before = self.node_calls()
-        self.stage.node.shell("systemctl restart kubelet.service")
+        self.fixture.node.shell("systemctl restart kubelet.service")
         self.eventually(
             "kubelet stages and publishes again",
             lambda: all(now > earlier for now, earlier in
@@ -62,7 +62,7 @@ class Propagation(Case):
         self.assertEqual(self.container()["containerID"], container)
 
     def node_calls(self) -> tuple[int, int]:
-        return self.stage.calls("NodeStageVolume"), self.stage.calls("NodePublishVolume")
+        return self.fixture.calls("NodeStageVolume"), self.fixture.calls("NodePublishVolume")
 
 
 class RawBlock(Case):
@@ -79,12 +79,12 @@ class RawBlock(Case):
         mounted = sorted(mount.target for mount in self.host_mounts(device))
         self.assertEqual(mounted, sorted([published, f"{_DEVICES}/{self.name}/dev/{uid}"]))
         self.assertEqual(self.in_pod(f"stat -c %t:%T {DEVICE}"),
-                         self.stage.node.shell(f"stat --dereference --format=%t:%T {self.path}"))
+                         self.fixture.node.shell(f"stat --dereference --format=%t:%T {self.path}"))
         self.eventually("the pod has written",
                         lambda: self.in_pod(f"head -c 7 {DEVICE}") == "written",
                         lambda: self.in_pod(f"head -c 64 {DEVICE} | xxd"))
-        self.assertEqual(self.stage.node.shell(f"head --bytes=7 {self.path}"), "written")
+        self.assertEqual(self.fixture.node.shell(f"head --bytes=7 {self.path}"), "written")
         self.delete_pod()
         self.assert_nothing_is_left(device, published, f"{_DEVICES}/{self.name}")
         # kubelet holds the device open with one.
-        self.assertEqual(self.stage.node.shell("losetup --list --noheadings"), "")
+        self.assertEqual(self.fixture.node.shell("losetup --list --noheadings"), "")

@@ -15,7 +15,7 @@ from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.daemon_pod import PACKAGING
 from tools.testbed.cluster.installation import AT_ONCE, DRIVER
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 from tools.testbed.kube import KubeError
 
 from .claim_case import MIB
@@ -35,8 +35,8 @@ class Objects(RecoveryCase):
                 lambda: self.get(OBJECTS))
             self.assertEqual((self.volumes(), self.backups(self.name)), before)
             self.follow("recover-release")
-            self.stage.plane.apply(PACKAGING / f"crds/{DRIVER}_logicalvolumes.yaml")
-            self.stage.states.watch()
+            self.fixture.plane.apply(PACKAGING / f"crds/{DRIVER}_logicalvolumes.yaml")
+            self.fixture.states.watch()
             self.follow("recover-objects")
 
         self.check_survives(prune)
@@ -50,7 +50,7 @@ class Objects(RecoveryCase):
         def recreate() -> None:
             copy = self.restore("-early")
             handle = copy.handle()
-            self.stage.node.shell(f"echo newer | dd of=/dev/{VOLUME_GROUP}/{handle} conv=fsync")
+            self.fixture.node.shell(f"echo newer | dd of=/dev/{VOLUME_GROUP}/{handle} conv=fsync")
             checksum = self.checksum(handle)
             self.create_again(self.lose_objects())
             self.kubectl("wait", OBJECTS, copy.volume_name, "--for=condition=RestoreReady",
@@ -65,14 +65,14 @@ class Objects(RecoveryCase):
     def test_restored_with_status(self) -> None:
         """The backup is from a version without the label. [R-IMPORT-4]"""
         def recreate() -> None:
-            self.stage.controller.stop()
+            self.fixture.controller.stop()
             saved = self.lose_objects(older=True)
             self.create_again(saved)
             for each in saved:
                 uid = self.get(OBJECTS, each["metadata"]["name"])["metadata"]["uid"]
                 self.eventually("the node has seen the object", lambda: self.events(uid), str)
                 self.patch(OBJECTS, each["metadata"]["name"], status=each["status"])
-            self.stage.controller.start()
+            self.fixture.controller.start()
 
         self.check_survives(recreate)
 
@@ -99,7 +99,7 @@ class Objects(RecoveryCase):
     def test_a_terabyte_in_a_full_pool(self) -> None:
         """An import needs no space. [R-IMPORT-1]"""
         claim = self.written_claim()
-        handle, shell = claim.handle(), self.stage.node.shell
+        handle, shell = claim.handle(), self.fixture.node.shell
         checksum = self.checksum(handle)
         shell(f"lvchange --errorwhenfull y {VOLUME_GROUP}/pool; "
               f"lvextend --size 1T {VOLUME_GROUP}/{handle}")
@@ -115,7 +115,7 @@ class Objects(RecoveryCase):
 
     def lose_objects(self, older: bool = False) -> list[dict[str, Any]]:
         saved = self.get(OBJECTS)["items"]
-        self.stage.reconciler.stop()
+        self.fixture.reconciler.stop()
         for metadata in (each["metadata"] for each in saved):
             self.patch(OBJECTS, metadata["name"], metadata={"finalizers": None})
             self.kubectl("delete", OBJECTS, metadata["name"])
@@ -123,7 +123,7 @@ class Objects(RecoveryCase):
                 metadata["labels"].pop("lvmd.io/volume-id", None)
                 for key in ("protected", "backup", "persistent-volume", "volume-content"):
                     metadata["annotations"].pop(f"lvmd.io/{key}", None)
-        self.stage.reconciler.start()
+        self.fixture.reconciler.start()
         return list(saved)
 
     def create_again(self, saved: list[dict[str, Any]]) -> None:
@@ -139,7 +139,7 @@ class Objects(RecoveryCase):
         self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=120s")
         self.assertEqual((self.volumes(), self.backups(claim.name)), ({handle: "8.00m"}, backups))
         self.assertNotEqual(claim.logical_volume()["metadata"]["uid"], handle)
-        _, exported = yaml.safe_load(self.stage.node.shell("lvmctl export"))["items"]
+        _, exported = yaml.safe_load(self.fixture.node.shell("lvmctl export"))["items"]
         for key in ("accessModes", "capacity", "nodeAffinity", "storageClassName", "volumeMode"):
             self.assertEqual(exported["spec"][key], claim.volume()["spec"][key])
 
@@ -168,7 +168,7 @@ class PersistentVolumes(RecoveryCase):
                         self.volumes)
         self.kubectl("create", "--filename=-", input=json.dumps(volume))
         self.create(claim)
-        bound = Claim(self.stage.plane, name)
+        bound = Claim(self.fixture.plane, name)
         self.wait_until_bound(bound)
         return bound
 
@@ -176,11 +176,11 @@ class PersistentVolumes(RecoveryCase):
         """[C-KEEP-3, R-LEDG-5]"""
         other, handle = self.written_claim("-other").handle(), str(uuid.uuid4())
         [node] = self.get("nodes")["items"]
-        self.stage.node.shell(f"lvcreate -q -n {handle} -V 8M -T {VOLUME_GROUP}/pool "
+        self.fixture.node.shell(f"lvcreate -q -n {handle} -V 8M -T {VOLUME_GROUP}/pool "
                               f"--addtag lvmd.v1:owner=kube/{node['metadata']['uid']}")
         claim = self.bind(self.name, handle)
         self.eventually("the orphan is due", lambda: handle not in self.volumes()
-                        or "not removing 1" in self.stage.reconciler.log(3), self.volumes)
+                        or "not removing 1" in self.fixture.reconciler.log(3), self.volumes)
         self.assertIn(handle, self.volumes())
         claim.request("16Mi")
         self.wait_for_volumes({other: "8.00m", handle: "16.00m"})
@@ -193,7 +193,7 @@ class PersistentVolumes(RecoveryCase):
         self.kubectl("delete", "pv", first.volume_name)
         self.back_up(self.bind(self.name, first.handle()).name)
         self.assertEqual(len(self.backups(self.name)), 1)
-        _, volume = yaml.safe_load(self.stage.node.shell("lvmctl export"))["items"]
+        _, volume = yaml.safe_load(self.fixture.node.shell("lvmctl export"))["items"]
         self.assertEqual((volume["metadata"]["name"], volume["spec"]["claimRef"]["name"]),
                          (self.name, self.name))
 
@@ -201,11 +201,11 @@ class PersistentVolumes(RecoveryCase):
         """[C-GROW-3]"""
         claim = self.make_claim(AT_ONCE, "8Mi")
         self.wait_until_bound(claim)
-        self.fill(self.stage.nodes[0], 8 * MIB)
-        answer = self.stage.controller.call("ControllerExpandVolume", volume_id=claim.handle(),
+        self.fill(self.fixture.nodes[0], 8 * MIB)
+        answer = self.fixture.controller.call("ControllerExpandVolume", volume_id=claim.handle(),
                                             capacity_range={"required_bytes": 512 * MIB})
         self.assertIn("OutOfRange", answer)
-        self.make_room(self.stage.nodes[0])
+        self.make_room(self.fixture.nodes[0])
         self.kubectl("wait", OBJECTS, claim.volume_name, "--for=condition=Resized", "--timeout=120s")
         self.assertEqual(self.volumes()[claim.handle()], "8.00m")
 
@@ -216,7 +216,7 @@ class PersistentVolumes(RecoveryCase):
         for source, remedy in ((raw, "volumeMode: Block"), (self.written_claim(), "fstype: ext4")):
             self.create(objects.snapshot(source.name, source.name))
             handle = self.wait_for_snapshot(source.name)["status"]["snapshotHandle"]
-            self.assertIn(remedy, self.stage.controller.call(
+            self.assertIn(remedy, self.fixture.controller.call(
                 "CreateVolume", name="copy", volume_content_source={"snapshot": {"snapshot_id": handle}},
                 volume_capabilities=[{"mount": {"fs_type": "xfs"},
                                       "access_mode": {"mode": "SINGLE_NODE_WRITER"}}]))
@@ -236,7 +236,7 @@ class PersistentVolumes(RecoveryCase):
         self.wait_for_event(wrong.uid, "ProvisioningFailed", "the Secret default/first")
 
     def test_an_export_guesses_nothing(self) -> None:
-        node, (first, second) = self.stage.node, (str(uuid.uuid4()) for _ in range(2))
+        node, (first, second) = self.fixture.node, (str(uuid.uuid4()) for _ in range(2))
         for name in (first, second, "of-the-host"):
             node.shell(f"lvcreate -q -n {name} -V 8M -T {VOLUME_GROUP}/pool")
             self.addCleanup(node.shell, f"lvremove -qf {VOLUME_GROUP}/{name}")

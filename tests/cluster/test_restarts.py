@@ -20,10 +20,10 @@ class Restarts(ClaimCase):
         self.assert_passes(claim, "Creating", "Created", "VolumeReady", "Published")
         container = self.container()["containerID"]
         for restart in (
-                lambda: self.stage.node.shell("systemctl restart lvmd.service"),
-                lambda: self.stage.node.shell("systemctl restart containerd.service"),
-                self.stage.reconciler.restart,
-                self.stage.controller.restart):
+                lambda: self.fixture.node.shell("systemctl restart lvmd.service"),
+                lambda: self.fixture.node.shell("systemctl restart containerd.service"),
+                self.fixture.reconciler.restart,
+                self.fixture.controller.restart):
             restart()
             self.assert_writes_on(numbers)
         # All of them work.
@@ -40,8 +40,8 @@ class Restarts(ClaimCase):
         numbers = f"{claim.pod_target(self.start_pod(WRITER))}/numbers"
         self.assert_passes(claim, "Creating", "Created", "VolumeReady", "Published")
         container = self.container()["containerID"]
-        self.stage.plane.restart()
-        self.stage.states.watch()
+        self.fixture.plane.restart()
+        self.fixture.states.watch()
         self.assert_writes_on(numbers)
         # All parts have found the API server again.
         claim.request("320Mi")

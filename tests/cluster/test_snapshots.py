@@ -7,7 +7,7 @@ import json
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.installation import THIN_XFS
 from tools.testbed.cluster.objects import PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
 from .claim_case import ClaimCase
 
@@ -39,11 +39,11 @@ class Snapshots(ClaimCase):
         self.in_pod("echo own >/restored/file && echo own >/clone/file && sync", reader)
         self.assertEqual(self.in_pod(f"cat {PATH}/file"), "after")
 
-        self.stage.plane.kubectl("delete", "volumesnapshot", self.name, "--timeout=90s")
+        self.fixture.plane.kubectl("delete", "volumesnapshot", self.name, "--timeout=90s")
         name = content["metadata"]["name"]
         self.eventually("the snapshot's content is gone",
                         lambda: self.snapshot_content(name) is None,
                         lambda: json.dumps(self.snapshot_content(name), indent=2))
-        self.assertNotIn(handle, self.stage.node.shell(
+        self.assertNotIn(handle, self.fixture.node.shell(
             f"lvs --noheadings --options=lv_name {VOLUME_GROUP}"))
         self.assertEqual(self.in_pod("cat /restored/file", reader), "own")

@@ -7,9 +7,9 @@ from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.cluster_node import ClusterNode
 from tools.testbed.cluster.installation import DRIVER
 from tools.testbed.cluster.objects import PATH
-from tools.testbed.cluster.stage import VOLUME_GROUP
+from tools.testbed.cluster.fixture import VOLUME_GROUP
 
-from . import two_nodes_stage
+from . import two_nodes_fixture
 from .claim_case import ClaimCase
 
 _FILES = 4
@@ -24,24 +24,24 @@ CHECK = f"cd {PATH} && sha256sum -c sums && sleep infinity"
 
 
 class TwoNodesCase(ClaimCase):
-    stage: two_nodes_stage.TwoNodesStage
+    fixture: two_nodes_fixture.TwoNodesFixture
     limit_seconds = 300.0
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.stage = two_nodes_stage.shared()
+        cls.fixture = two_nodes_fixture.shared()
 
     def setUp(self) -> None:
         super().setUp()
-        self.first, self.second = self.stage.nodes
+        self.first, self.second = self.fixture.nodes
 
     def cordon(self, node: ClusterNode) -> None:
         """Until `uncordon`, no pod starts on the node."""
         self.addCleanup(self.uncordon, node)
-        self.stage.plane.kubectl("cordon", node.name)
+        self.fixture.plane.kubectl("cordon", node.name)
 
     def uncordon(self, node: ClusterNode) -> None:
-        self.stage.plane.kubectl("uncordon", node.name)
+        self.fixture.plane.kubectl("uncordon", node.name)
 
     def start(self, claim: Claim, script: str = "sleep infinity") -> str:
         """A pod for the claim, with its name, on any node. Returns its UID at once."""
@@ -59,8 +59,8 @@ class TwoNodesCase(ClaimCase):
         """The pod with CHECK has found complete files, which have these sums."""
         self.eventually(
             f"the pod {pod} has checked its files",
-            lambda: self.stage.plane.kubectl("logs", pod).count(": OK") == _FILES,
-            lambda: self.stage.plane.kubectl("logs", pod))
+            lambda: self.fixture.plane.kubectl("logs", pod).count(": OK") == _FILES,
+            lambda: self.fixture.plane.kubectl("logs", pod))
         self.assertEqual(self.in_pod(f"cat {PATH}/sums", pod), sums)
 
     def assert_is_on(self, claim: Claim, node: ClusterNode) -> None:
@@ -73,7 +73,7 @@ class TwoNodesCase(ClaimCase):
         [term] = claim.volume()["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"]
         self.assertEqual(term["matchExpressions"], [
             {"key": f"topology.{DRIVER}/node", "operator": "In", "values": [node.name]}])
-        for one in self.stage.nodes:
+        for one in self.fixture.nodes:
             if one.is_on:
                 self.assertEqual(claim.handle() in self.volumes(one), one is node)
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from .compare import Volumes, answer_differences, state_differences
 from .intended import Difference, Entry, covering
 from .probes import Probe
-from .stage import Outcome, Stage
+from .fixture import Outcome, Fixture
 from .steps import Step
 
 
@@ -21,25 +21,25 @@ class Judgement:
     seen: set[str] = field(default_factory=set)
 
 
-def play(stage: Stage, steps: Iterable[Step], entries: Sequence[Entry]) -> Judgement:
+def play(fixture: Fixture, steps: Iterable[Step], entries: Sequence[Entry]) -> Judgement:
     """Makes both sides equal after each step, so that each step is independent of the steps before
     it."""
     judgement = Judgement()
     before: Volumes | None = None
     for step in steps:
-        outcomes = stage.play(step)
+        outcomes = fixture.play(step)
         judge(step, outcomes, before if not step.before else None, entries, judgement)
         commands = aligning(outcomes["peer"].volumes, outcomes["ours"].volumes)
-        stage.align(commands)
+        fixture.align(commands)
         before = None if commands["ours"] or step.after else outcomes["ours"].volumes
     return judgement
 
 
-def probe(stage: Stage, probes: Iterable[Probe], entries: Sequence[Entry],
+def probe(fixture: Fixture, probes: Iterable[Probe], entries: Sequence[Entry],
           judgement: Judgement) -> None:
     """The same for the probes, which need no call."""
     for each in probes:
-        said = stage.try_on_both(each.command)
+        said = fixture.try_on_both(each.command)
         if said["peer"] != said["ours"]:
             _note(Difference(each.call, each.name, said["peer"], said["ours"]), each.name, entries,
                   judgement)

@@ -20,14 +20,14 @@ from . import intended
 from .play import Judgement, play, probe
 from .probes import PROBES
 from .random_steps import steps as random_steps
-from .stage import Stage
+from .fixture import Fixture
 from .table import STEPS
 
 _RANDOM_CALLS = 25
 
 
 class Differential(unittest.TestCase):
-    stage: Stage
+    fixture: Fixture
     entries: tuple[intended.Entry, ...]
     _table: Judgement | None = None
 
@@ -37,21 +37,21 @@ class Differential(unittest.TestCase):
         machine = cls.enterClassContext(Machine(
             ensure_snapshot(paths.CACHE / "vm"), build_tree=paths.INSTALL_TREE,
             share=Path(program).parent))
-        cls.stage = Stage(machine)
+        cls.fixture = Fixture(machine)
         cls.entries = intended.read()
 
     @classmethod
     def table(cls) -> Judgement:
         """The result of the fixed calls, which are made once."""
         if cls._table is None:
-            cls._table = play(cls.stage, STEPS, cls.entries)
-            probe(cls.stage, PROBES, cls.entries, cls._table)
+            cls._table = play(cls.fixture, STEPS, cls.entries)
+            probe(cls.fixture, PROBES, cls.entries, cls._table)
         return cls._table
 
     def assert_right(self, judgement: Judgement, note: str = "") -> None:
         if judgement.wrong:
             self.fail("\n".join([f"{len(judgement.wrong)} differences are not in intended.toml:",
-                                 *judgement.wrong, note, self.stage.journal()]))
+                                 *judgement.wrong, note, self.fixture.journal()]))
 
     def test_each_difference_of_the_fixed_calls_is_intended(self) -> None:
         """[P-WIRE-1..4, P-MSG-2, P-MSG-4..10, P-MSG-12..15, P-MSG-17..22, P-MSG-24, P-MSG-25,
@@ -71,5 +71,5 @@ class Differential(unittest.TestCase):
         seed = int(os.environ.get("LVMD_DIFFERENTIAL_SEED", random.randrange(1 << 32)))
         count = int(os.environ.get("LVMD_DIFFERENTIAL_CALLS", _RANDOM_CALLS))
         print(f"random calls: LVMD_DIFFERENTIAL_SEED={seed}", flush=True)
-        judgement = play(self.stage, random_steps(seed, count), self.entries)
+        judgement = play(self.fixture, random_steps(seed, count), self.entries)
         self.assert_right(judgement, f"again: LVMD_DIFFERENTIAL_SEED={seed}")

@@ -10,7 +10,7 @@ from . import intended
 from .compare import Volumes
 from .play import Judgement, aligning, judge
 from .random_steps import steps
-from .stage import Outcome
+from .fixture import Outcome
 from .steps import create
 from .test_compare import ENTRY
 

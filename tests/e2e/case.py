@@ -8,29 +8,29 @@ from typing import Any
 
 from tools.testbed.cluster.logical_volume import GROUP, LogicalVolume
 
-from . import stage
-from .stage_case import LIMIT_SECONDS, StageCase
+from . import fixture
+from .fixture_case import LIMIT_SECONDS, FixtureCase
 
 MIB = 1 << 20
 
 
-class Case(StageCase):
-    stage: stage.Stage
+class Case(FixtureCase):
+    fixture: fixture.Fixture
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.stage = stage.shared()
+        cls.fixture = fixture.shared()
 
     def volume(self, suffix: str = "", group: str = GROUP) -> LogicalVolume:
         """An object of this case, which is not created yet. Requests its deletion after the
         case."""
         name = self._testMethodName.removeprefix("test_").replace("_", "-") + suffix
-        volume = LogicalVolume(self.stage.plane, name, group)
+        volume = LogicalVolume(self.fixture.plane, name, group)
         self.addCleanup(volume.delete)
         return volume
 
     def spec(self, size: str, device_class: str = "thick", **more: str) -> dict[str, str]:
-        return {"nodeName": stage.NODE, "size": size, "deviceClass": device_class, **more}
+        return {"nodeName": fixture.NODE, "size": size, "deviceClass": device_class, **more}
 
     def wait_for(self, volume: LogicalVolume, what: str, holds: Callable[[dict[str, Any]], bool],
                  limit: float = LIMIT_SECONDS) -> dict[str, Any]:
@@ -77,15 +77,15 @@ class Case(StageCase):
 
     def assert_volume(self, name: str, size: int) -> dict[str, Any]:
         """Checks that LVM has the volume with exactly `size` bytes. Returns LVM's report of it."""
-        found = self.stage.volumes().get(name)
+        found = self.fixture.volumes().get(name)
         if found is None:
-            self.fail(f"LVM has no volume {name}\n{self.stage.describe()}")
+            self.fail(f"LVM has no volume {name}\n{self.fixture.describe()}")
         self.assertEqual(found["lv_size"], size)
         return found
 
     def assert_no_volume(self, name: str) -> None:
-        if name in self.stage.volumes():
-            self.fail(f"LVM has a volume {name}\n{self.stage.describe()}")
+        if name in self.fixture.volumes():
+            self.fail(f"LVM has a volume {name}\n{self.fixture.describe()}")
 
 
 def status(found: dict[str, Any]) -> dict[str, Any]:

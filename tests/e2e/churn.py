@@ -12,7 +12,7 @@ from tools.testbed.cluster.logical_volume import GROUP
 from tools.testbed.kube import ControlPlane
 
 from .case import condition, status
-from .stage import NODE
+from .fixture import NODE
 
 _RESOURCE = f"logicalvolumes.{GROUP}"
 # All are whole extents, so that a volume has exactly the requested size.

@@ -14,7 +14,7 @@ from typing import Any
 from tools.testbed import paths
 from tools.testbed.cluster.daemon_pod import PACKAGING, DaemonPod
 from tools.testbed.cluster.logical_volume import GROUP, LogicalVolume
-from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.fixtures import say
 from tools.testbed.kube import ControlPlane, KubeError
 
 from . import before_lvmd

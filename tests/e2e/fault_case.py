@@ -18,7 +18,7 @@ from tools.testbed.kube.faults import Faults, Kind
 from . import node_capacity
 from .case import MIB, Case
 from .churn import Churn
-from .stage import NODE, VOLUME_GROUP
+from .fixture import NODE, VOLUME_GROUP
 
 _SEED = "LVMD_CHURN_SEED"
 """The environment variable with the seed of a failed run. It repeats the desired states, but not
@@ -45,7 +45,7 @@ class FaultCase(Case):
         self.seed = int(os.environ.get(_SEED, random.randrange(1 << 32)))
         self.random = random.Random(self.seed)
         self.faults = Faults(self.seed, _CHANCES)
-        self.churn = Churn(self.stage.plane, type(self).__name__.lower(), self.seed)
+        self.churn = Churn(self.fixture.plane, type(self).__name__.lower(), self.seed)
         self.addCleanup(self.churn.delete_all)
         self.lv_uuids: dict[str, str] = {}
 
@@ -93,23 +93,23 @@ class FaultCase(Case):
             self.volumes()
 
     def go_through_faults(self) -> None:
-        plane = self.stage.plane
+        plane = self.fixture.plane
         proxy = self.enterContext(FaultProxy(
             plane.url, plane.ca, plane.server_certificate, plane.server_key, self.faults,
             _WATCH_SECONDS))
         self.addCleanup(self.go_straight)
-        self.stage.reconciler.use_server(proxy.url_for_guest)
-        self.stage.reconciler.restart()
+        self.fixture.reconciler.use_server(proxy.url_for_guest)
+        self.fixture.reconciler.restart()
 
     def go_straight(self) -> None:
-        self.stage.reconciler.use_server(self.stage.plane.url_for_guest)
-        self.stage.reconciler.restart()
+        self.fixture.reconciler.use_server(self.fixture.plane.url_for_guest)
+        self.fixture.reconciler.restart()
 
     def kill(self) -> None:
-        self.assertNotEqual(self.stage.reconciler.pid(), 0, "it has ended by itself")
-        self.stage.reconciler.kill()
+        self.assertNotEqual(self.fixture.reconciler.pid(), 0, "it has ended by itself")
+        self.fixture.reconciler.kill()
         self.pause()
-        self.stage.reconciler.start()
+        self.fixture.reconciler.start()
 
     def pause(self) -> None:
         time.sleep(self.random.uniform(0, _LONGEST_PAUSE))
@@ -117,7 +117,7 @@ class FaultCase(Case):
     def volumes(self) -> Volumes:
         """LVM's own report, by name. Sizes are in bytes. Fails if a volume is not the one that had
         its name before."""
-        done = self.stage.machine.run(
+        done = self.fixture.machine.run(
             "lvs --reportformat json --units b --nosuffix "
             f"-o lv_name,lv_uuid,lv_size,pool_lv,origin {VOLUME_GROUP} 2>/dev/null", check=True)
         volumes = {}
@@ -136,7 +136,7 @@ class FaultCase(Case):
                      for name in sorted(volumes.keys() | requested.keys())
                      if volumes.get(name) != requested.get(name)]
         if different:
-            self.fail("\n".join([*different, self.stage.describe()]))
+            self.fail("\n".join([*different, self.fixture.describe()]))
         self.within(_CAPACITY_SECONDS, "the Node says what LVM says", self.capacity_complaints)
 
     def requested_volumes(self, volumes: Volumes) -> Volumes:
@@ -152,12 +152,12 @@ class FaultCase(Case):
         } for volume in self.churn.requested.values()}
 
     def capacity_complaints(self) -> list[str]:
-        told, true = node_capacity.told(self.stage), node_capacity.true(self.stage)
+        told, true = node_capacity.told(self.fixture), node_capacity.true(self.fixture)
         return [] if told == true else [f"the Node has {told}, LVM has {true}"]
 
     def under_way(self) -> list[str]:
         """The objects of any case that the node will release."""
-        found = json.loads(self.stage.plane.kubectl(
+        found = json.loads(self.fixture.plane.kubectl(
             "get", f"logicalvolumes.{GROUP},logicalvolumes.{LEGACY_GROUP}", "--output=json"))
         return [item["metadata"]["name"] for item in found["items"]
                 if "deletionTimestamp" in item["metadata"]
@@ -170,7 +170,7 @@ class FaultCase(Case):
             if time.monotonic() > deadline:
                 shown = "\n".join(found)
                 self.fail(f"not within {seconds:.0f} s: {what}\n── now\n{shown}\n"
-                          f"{self.stage.describe()}")
+                          f"{self.fixture.describe()}")
             time.sleep(_POLL_SECONDS)
 
     @contextmanager

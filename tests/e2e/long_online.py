@@ -13,14 +13,14 @@ class Online(SnapshotCase):
         origin = self.origin("in spite of all")
         snapshot, _ = self.snapshot(origin)
         for _ in range(3):
-            self.stage.reconciler.kill()
-            self.stage.reconciler.start()
+            self.fixture.reconciler.kill()
+            self.fixture.reconciler.start()
         self.wait_for_phase(snapshot, "Succeeded")
         copy, copy_uid = self.copy(snapshot)
         self.online.persistent_volume(copy.name, "copy")
         for _ in range(3):
-            self.stage.reconciler.kill()
-            self.stage.reconciler.start()
+            self.fixture.reconciler.kill()
+            self.fixture.reconciler.start()
         self.wait_for_phase(copy, "Succeeded")
         self.assertEqual(self.words_on(copy_uid), "in spite of all")
 
@@ -47,7 +47,7 @@ class Online(SnapshotCase):
 
     def test_a_backup_waits_for_its_secret(self) -> None:
         """[R-ONLINE-6, R-ONLINE-9]"""
-        self.stage.plane.kubectl("delete", "secret", "local", "--namespace=lvmd-snapshots")
+        self.fixture.plane.kubectl("delete", "secret", "local", "--namespace=lvmd-snapshots")
         self.addCleanup(self.online.install)
         origin = self.origin("patience")
         snapshot, _ = self.snapshot(origin)

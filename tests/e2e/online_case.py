@@ -9,7 +9,7 @@ from tools.testbed.cluster.logical_volume import LogicalVolume
 
 from .case import Case, status
 from .online_snapshots import OnlineSnapshots
-from .stage import VOLUME_GROUP
+from .fixture import VOLUME_GROUP
 
 
 def snapshot_of(found: dict[str, Any]) -> dict[str, Any]:
@@ -24,7 +24,7 @@ class OnlineCase(Case):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.online = OnlineSnapshots(cls.stage.plane)
+        cls.online = OnlineSnapshots(cls.fixture.plane)
         cls.addClassCleanup(cls.online.withdraw_rights)
         cls.online.install()
         cls.addClassCleanup(cls.run_with)
@@ -32,18 +32,18 @@ class OnlineCase(Case):
 
     @classmethod
     def run_with(cls, *flags: str) -> None:
-        cls.stage.reconciler.set_flags(*flags)
-        cls.stage.reconciler.restart()
+        cls.fixture.reconciler.set_flags(*flags)
+        cls.fixture.reconciler.restart()
 
 
 class SnapshotCase(OnlineCase):
     """Volumes, stored snapshots of them, and copies of those."""
 
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     def named(self, name: str) -> LogicalVolume:
-        volume = LogicalVolume(self.stage.plane, name)
+        volume = LogicalVolume(self.fixture.plane, name)
         self.addCleanup(volume.delete)
         return volume
 

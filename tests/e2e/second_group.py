@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tools.testbed.vm import Machine
 
-from .stage import VOLUME_GROUP
+from .fixture import VOLUME_GROUP
 
 NAME = "vg_second"
 _CONFIGURATION = "/etc/topolvm/lvmd.yaml"
@@ -26,8 +26,8 @@ class SecondGroup:
                     f"lvmd accept-volume-group {NAME}")
 
     def set_classes(self, thick: str = VOLUME_GROUP, **volume_groups: str) -> None:
-        """Adds thick classes with these names to those of the stage, each with its volume group.
-        Each group has at most one thick class. `thick` is the stage's."""
+        """Adds thick classes with these names to those of the fixture, each with its volume group.
+        Each group has at most one thick class. `thick` is the fixture's."""
         classes = "".join(
             f"  - {{name: {name}, volume-group: {group}, spare-gb: 0}}\n"
             for name, group in volume_groups.items())

@@ -6,7 +6,7 @@ import pytest
 from tools.testbed.cluster.logical_volume import LogicalVolume
 
 from .case import MIB, Case
-from .stage import VOLUME_GROUP
+from .fixture import VOLUME_GROUP
 
 INVALID_ARGUMENT, NOT_FOUND, RESOURCE_EXHAUSTED = 3, 5, 8
 
@@ -14,7 +14,7 @@ INVALID_ARGUMENT, NOT_FOUND, RESOURCE_EXHAUSTED = 3, 5, 8
 class BadInput(Case):
     @pytest.mark.long
     def test_negative_size_of_an_old_object_is_reported(self) -> None:
-        volume = LogicalVolume(self.stage.plane, "old-negative-size")
+        volume = LogicalVolume(self.fixture.plane, "old-negative-size")
         uid = volume.read()["metadata"]["uid"]
         message = self.wait_for_code(volume, INVALID_ARGUMENT)
         self.assertIn("spec.size", message)
@@ -58,7 +58,7 @@ class BadInput(Case):
         volume = self.volume()
         uid = volume.create(self.spec("64Mi"))
         self.wait_for_size(volume, "64Mi")
-        self.stage.machine.run(f"lvremove -q -y {VOLUME_GROUP}/{uid}", check=True)
+        self.fixture.machine.run(f"lvremove -q -y {VOLUME_GROUP}/{uid}", check=True)
         volume.change(size="128Mi")
         self.assertIn(uid, self.wait_for_code(volume, NOT_FOUND))
         self.assert_no_volume(uid)

@@ -8,7 +8,7 @@ import pytest
 from . import node_capacity
 from .case import Case
 from .node_capacity import LEGACY_PREFIX, PREFIX
-from .stage import NODE, VOLUME_GROUP
+from .fixture import NODE, VOLUME_GROUP
 
 
 @pytest.mark.long
@@ -16,9 +16,9 @@ class NodeCapacity(Case):
     def wait_until_true(self) -> None:
         for prefix in (PREFIX, LEGACY_PREFIX):
             self.eventually(f"the Node says what LVM says, with {prefix}", lambda: (
-                node_capacity.told(self.stage, prefix) == node_capacity.true(self.stage)),
-                lambda: f"Node: {node_capacity.told(self.stage, prefix)}, "
-                        f"LVM: {node_capacity.true(self.stage)}")
+                node_capacity.told(self.fixture, prefix) == node_capacity.true(self.fixture)),
+                lambda: f"Node: {node_capacity.told(self.fixture, prefix)}, "
+                        f"LVM: {node_capacity.true(self.fixture)}")
 
     def test_annotations_follow_lvm(self) -> None:
         """[R-CAP-1, R-CAP-2]"""
@@ -29,13 +29,13 @@ class NodeCapacity(Case):
         self.wait_for_size(volume, "64Mi")
         self.wait_for_size(thin, "64Mi")
         self.wait_until_true()
-        self.stage.machine.run(f"lvcreate -q -y -n by-hand -L 32M {VOLUME_GROUP}", check=True)
-        self.addCleanup(self.stage.machine.run, f"lvremove -q -y {VOLUME_GROUP}/by-hand")
+        self.fixture.machine.run(f"lvcreate -q -y -n by-hand -L 32M {VOLUME_GROUP}", check=True)
+        self.addCleanup(self.fixture.machine.run, f"lvremove -q -y {VOLUME_GROUP}/by-hand")
         self.wait_until_true()
 
     def test_a_recreated_node_gets_its_annotations_again(self) -> None:
         """[R-CAP-5]"""
-        plane = self.stage.plane
+        plane = self.fixture.plane
         self.wait_until_true()
         before = json.loads(plane.kubectl("get", "node", NODE, "--output=json"))
         plane.kubectl("delete", "node", NODE)
@@ -48,18 +48,18 @@ class NodeCapacity(Case):
     def test_removed_or_changed_annotations_are_restored(self) -> None:
         """[R-CAP-5]"""
         self.wait_until_true()
-        self.stage.plane.kubectl("annotate", "--overwrite", "node", NODE, f"{PREFIX}thick-",
+        self.fixture.plane.kubectl("annotate", "--overwrite", "node", NODE, f"{PREFIX}thick-",
                                  f"{LEGACY_PREFIX}thin=1")
         self.wait_until_true()
 
     def test_a_stale_annotation_is_removed_at_startup(self) -> None:
         """[R-CAP-2, R-CAP-3]"""
-        self.addCleanup(self.stage.reconciler.start)
-        self.stage.reconciler.stop()
-        self.stage.plane.kubectl("annotate", "--overwrite", "node", NODE, f"{PREFIX}gone=1",
+        self.addCleanup(self.fixture.reconciler.start)
+        self.fixture.reconciler.stop()
+        self.fixture.plane.kubectl("annotate", "--overwrite", "node", NODE, f"{PREFIX}gone=1",
                                  f"{LEGACY_PREFIX}gone=1",
                                  f"{PREFIX}thick=1", "example.com/other=1")
-        self.stage.reconciler.start()
+        self.fixture.reconciler.start()
         self.wait_until_true()
-        node = json.loads(self.stage.plane.kubectl("get", "node", NODE, "--output=json"))
+        node = json.loads(self.fixture.plane.kubectl("get", "node", NODE, "--output=json"))
         self.assertEqual(node["metadata"]["annotations"]["example.com/other"], "1")

@@ -9,7 +9,7 @@ RESOURCE_EXHAUSTED = 8
 
 class Conditions(Case):
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     def test_a_volume_made_and_grown(self) -> None:
         """[R-OBJ-24, R-OBJ-25]"""

@@ -33,7 +33,7 @@ def port_of(url: str) -> int:
 @pytest.mark.long
 class Connections(Case):
     def go_by(self, relay: TcpRelay) -> None:
-        plane, reconciler = self.stage.plane, self.stage.reconciler
+        plane, reconciler = self.fixture.plane, self.fixture.reconciler
         self.addCleanup(reconciler.restart)
         self.addCleanup(reconciler.use_server, plane.url_for_guest)
         reconciler.use_server(relay.url_for_guest)
@@ -51,7 +51,7 @@ class Connections(Case):
     @pytest.mark.long
     def test_connections_that_a_load_balancer_forgot_are_not_used_again(self) -> None:
         """[R-KUBE-7, R-KUBE-15]"""
-        relay = self.enterContext(TcpRelay(port_of(self.stage.plane.url)))
+        relay = self.enterContext(TcpRelay(port_of(self.fixture.plane.url)))
         self.go_by(relay)
         self.make_one("-before", 60)
         relay.go_silent()
@@ -60,9 +60,9 @@ class Connections(Case):
     @pytest.mark.long
     def test_a_peer_that_answers_no_packet_is_given_up(self) -> None:
         """[R-KUBE-15]"""
-        machine = self.stage.machine
+        machine = self.fixture.machine
         self.make_one("-before", 60)
-        api_port = port_of(self.stage.plane.url)
+        api_port = port_of(self.fixture.plane.url)
         ports = machine.run("ss --no-header --numeric --tcp state established "
                             f"dport = :{api_port} | awk '{{print $3}}' | sed 's/.*://'",
                             check=True).output.split()
@@ -78,7 +78,7 @@ class Connections(Case):
 
     def test_readiness_is_back_with_the_watch(self) -> None:
         """[R-SERVE-3]"""
-        relay = self.enterContext(TcpRelay(port_of(self.stage.plane.url)))
+        relay = self.enterContext(TcpRelay(port_of(self.fixture.plane.url)))
         self.go_by(relay)
         self.make_one("", 60)
         self.eventually("ready", self.is_ready, lambda: "")
@@ -88,20 +88,20 @@ class Connections(Case):
         began = time.monotonic()
         self.eventually("the watches of both groups have failed", lambda: all(
             now > then for now, then in zip(self.failed_watches(), failed)), lambda: "")
-        self.eventually("ready again", self.is_ready, lambda: self.stage.reconciler.log(20))
+        self.eventually("ready again", self.is_ready, lambda: self.fixture.reconciler.log(20))
         self.assertLess(time.monotonic() - began, _READY_SECONDS)
 
     def failed_watches(self) -> list[int]:
-        log = self.stage.reconciler.log()
+        log = self.fixture.reconciler.log()
         return [log.count(f"{group}: watch failed") for group in (GROUP, LEGACY_GROUP)]
 
     def is_ready(self) -> bool:
-        return self.stage.machine.run(
+        return self.fixture.machine.run(
             "curl --silent --fail --max-time 5 http://127.0.0.1:8080/readyz").exit_code == 0
 
     def test_a_rotated_ca_is_reloaded(self) -> None:
         """[R-KUBE-11]"""
-        plane, reconciler = self.stage.plane, self.stage.reconciler
+        plane, reconciler = self.fixture.plane, self.fixture.reconciler
         other = make_certificates(Path(self.enterContext(tempfile.TemporaryDirectory())))
         before, after = (self.enterContext(FaultProxy(plane.url, plane.ca, certificate, key, Faults(0, {})))
                          for certificate, key in ((plane.server_certificate, plane.server_key),

@@ -26,15 +26,15 @@ class InContainer(Case):
     def setUpClass(cls) -> None:
         super().setUpClass()
         image = build_image(paths.INSTALL_TREE, "lvmd-reconciler", paths.BUILD / "image")
-        cls.pod = DaemonPod(cls.stage.plane, NODE)
+        cls.pod = DaemonPod(cls.fixture.plane, NODE)
         assert cls.pod.spec["containers"][0]["image"] == image.name
-        cls.container = Container(cls.stage.machine, cls.stage.plane, cls.pod)
+        cls.container = Container(cls.fixture.machine, cls.fixture.plane, cls.pod)
         cls.container.load(image.archive)
         cls.container.start()
         cls.addClassCleanup(cls.container.remove)
 
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     def test_a_volume_is_made_grown_and_removed(self) -> None:
         """[R-POD-1]"""

@@ -15,7 +15,7 @@ class DeletedSnapshots(SnapshotCase):
         """[R-ONLINE-2, R-ONLINE-15, R-ONLINE-16]"""
         snapshot, _ = self.snapshot(self.origin("of friday"))
         self.wait_for_condition(snapshot, "LVMSnapshotCleaned", "True")
-        self.stage.plane.kubectl("delete", "volumesnapshotclass", CLASS)
+        self.fixture.plane.kubectl("delete", "volumesnapshotclass", CLASS)
         copy, copy_uid = self.copy(snapshot)
         self.wait_for_phase(copy, "Pending")
         elsewhere = self.named(f"{copy.name}-elsewhere")

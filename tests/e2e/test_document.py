@@ -13,7 +13,7 @@ from tools.testbed.cluster import csi_controller
 from tools.testbed.cluster.daemon_pod import PACKAGING
 from tools.testbed.cluster.logical_volume import LogicalVolume
 
-from . import before_lvmd, stage
+from . import before_lvmd, fixture
 from .case import MIB, Case
 from .kubernetes_document import run_block
 
@@ -23,16 +23,16 @@ LOST = "lost-node"
 class Document(Case):
     def run_block(self, name: str, **variables: str) -> str:
         block = documents.block(name)
-        done = run_block(self.stage.plane, block, NODE=stage.NODE, LOST=LOST, **variables)
+        done = run_block(self.fixture.plane, block, NODE=fixture.NODE, LOST=LOST, **variables)
         if done.returncode != 0:
             self.fail(f"exit code {done.returncode} of\n{block}\n{done.stdout}\n"
-                      f"{self.stage.describe()}")
+                      f"{self.fixture.describe()}")
         return done.stdout
 
     def test_install(self) -> None:
         """[R-POD-4]"""
-        self.assertIn(f"lvmd-reconciler-{stage.NODE}", self.run_block("reconciler-install"))
-        first = LogicalVolume(self.stage.plane, "first")
+        self.assertIn(f"lvmd-reconciler-{fixture.NODE}", self.run_block("reconciler-install"))
+        first = LogicalVolume(self.fixture.plane, "first")
         self.addCleanup(first.delete)
         shown = self.run_block("object-create")
         uid = first.read()["metadata"]["uid"]  # type: ignore[index]
@@ -52,7 +52,7 @@ class Document(Case):
 
     def test_attaching(self) -> None:
         """There and back. [C-POD-7]"""
-        plane = self.stage.plane
+        plane = self.fixture.plane
         self.run_block("driver-install")
         self.assertRegex(self.run_block("attach-on"),
                          r"(?m)^deployment.apps/csi-controller configured$")
@@ -77,25 +77,25 @@ class Document(Case):
                           if not name.startswith("kubernetes.io/")], others)
 
     def attach_required(self) -> bool:
-        driver = self.stage.plane.read("/apis/storage.k8s.io/v1/csidrivers/topolvm.io") or {}
+        driver = self.fixture.plane.read("/apis/storage.k8s.io/v1/csidrivers/topolvm.io") or {}
         return bool(driver["spec"]["attachRequired"])
 
     def test_coming_from_topolvm(self) -> None:
         self.assertRegex(self.run_block("migration-look"), r"old-negative-size +vm +-1Gi")
         self.run_block("migration-apply")
         self.run_block("migration-label")
-        old = LogicalVolume(self.stage.plane, "old-negative-size")
+        old = LogicalVolume(self.fixture.plane, "old-negative-size")
         self.assertIn("spec.size", self.wait_for_code(old, 3))
         self.assertRegex(self.run_block("migration-failed"),
                          r"old-negative-size +vm .* 3 .*spec\.size")
 
-        before_lvmd.create_workloads(self.stage.plane)
+        before_lvmd.create_workloads(self.fixture.plane)
         self.assertRegex(self.run_block("migration-controller"),
                          r"(?m)^daemonset\S+/topolvm-node patched$")
         self.run_block("migration-manifests")
-        self.stage.plane.kubectl("patch", "node", stage.NODE, "--type=merge", '--patch={"metadata":'
+        self.fixture.plane.kubectl("patch", "node", fixture.NODE, "--type=merge", '--patch={"metadata":'
                                  '{"finalizers":["topolvm.io/node","example.com/other"]}}')
-        self.addCleanup(self.stage.plane.kubectl, "patch", "node", stage.NODE, "--type=merge",
+        self.addCleanup(self.fixture.plane.kubectl, "patch", "node", fixture.NODE, "--type=merge",
                         '--patch={"metadata":{"finalizers":null}}')
         for name in ("migration-leave", "migration-join", "migration-finalizers"):
             self.run_block(name)
@@ -110,7 +110,7 @@ class Document(Case):
         self.run_block("migration-join")
 
     def node_metadata(self) -> dict[str, Any]:
-        return dict((self.stage.plane.read(f"/api/v1/nodes/{stage.NODE}") or {})["metadata"])
+        return dict((self.fixture.plane.read(f"/api/v1/nodes/{fixture.NODE}") or {})["metadata"])
 
     def test_draining(self) -> None:
         """[R-POD-4]"""
@@ -125,7 +125,7 @@ class Document(Case):
 
     def test_a_lost_node(self) -> None:
         """Without claims and without csi-controller."""
-        self.stage.plane.kubectl("create", "--filename=-",
+        self.fixture.plane.kubectl("create", "--filename=-",
                                  input=f'{{"apiVersion":"v1","kind":"Node","metadata":'
                                        f'{{"name":"{LOST}"}}}}')
         lost = self.volume()
@@ -139,7 +139,7 @@ class Document(Case):
         self.assertIsNone(lost.read())
 
     def test_troubleshooting(self) -> None:
-        self.assertIn(f"lvmd-reconciler-{stage.NODE}", self.run_block("troubleshoot-look"))
+        self.assertIn(f"lvmd-reconciler-{fixture.NODE}", self.run_block("troubleshoot-look"))
 
     def test_the_images_are_those_that_are_made_here(self) -> None:
         """[R-POD-4]"""

@@ -14,12 +14,12 @@ from typing import Any
 from tools.testbed import paths
 from tools.testbed.cluster import csi_controller
 from tools.testbed.cluster.logical_volume import GROUP, LogicalVolume
-from tools.testbed.cluster.stages import say
+from tools.testbed.cluster.fixtures import say
 from tools.testbed.go.build import build
 
 from .cluster import ClusterCase
 from .online_snapshots import OnlineSnapshots
-from .stage_case import LIMIT_SECONDS
+from .fixture_case import LIMIT_SECONDS
 
 
 class Handles(ClusterCase):

@@ -9,7 +9,7 @@ from .case import MIB, Case, status
 
 class Interruptions(Case):
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     @pytest.mark.long
     def test_lvmd_is_down_when_an_object_is_created(self) -> None:
@@ -20,7 +20,7 @@ class Interruptions(Case):
         uid = volume.create(self.spec("64Mi"))
         self.eventually("the reconciler has tried", lambda: (
             f"{volume.group}/{volume.name} {uid}: look up UNAVAILABLE"
-            in self.stage.reconciler.log(200)), lambda: "")
+            in self.fixture.reconciler.log(200)), lambda: "")
         self.assertEqual(status(volume.read()), {})  # R-FAIL-9
         self.shell("systemctl start lvmd.socket lvmd.service")
         self.wait_for_size(volume, "64Mi")
@@ -34,12 +34,12 @@ class Interruptions(Case):
         self.wait_for_size(grown, "64Mi")
         self.wait_for_size(removed, "64Mi")
 
-        self.addCleanup(self.stage.reconciler.start)
-        self.stage.reconciler.kill()
+        self.addCleanup(self.fixture.reconciler.start)
+        self.fixture.reconciler.kill()
         grown.change(size="128Mi")
         removed.delete()
         new_uid = new.create(self.spec("64Mi"))
-        self.stage.reconciler.start()
+        self.fixture.reconciler.start()
 
         self.wait_for_size(grown, "128Mi")
         self.assert_volume(grown_uid, 128 * MIB)
@@ -49,12 +49,12 @@ class Interruptions(Case):
         self.assert_volume(new_uid, 64 * MIB)
 
     def test_sigterm_ends_it_with_exit_status_0(self) -> None:
-        self.addCleanup(self.stage.reconciler.start)
+        self.addCleanup(self.fixture.reconciler.start)
         # A process that has only just started has no signal handler yet.
         volume = self.volume()
         volume.create(self.spec("64Mi"))
         self.wait_for_size(volume, "64Mi")
-        self.assertEqual(self.stage.reconciler.stop(), "exited 0")
+        self.assertEqual(self.fixture.reconciler.stop(), "exited 0")
 
     @pytest.mark.long
     def test_the_api_server_cannot_be_reached_for_a_while(self) -> None:

@@ -14,18 +14,18 @@ _UNIT = "case-kubeconfig"
 class Kubeconfig(Case):
     def text(self) -> str:
         """All in one file, in the format of `kubectl config view --flatten`."""
-        ca = base64.b64encode(self.stage.plane.ca.read_bytes()).decode()
+        ca = base64.b64encode(self.fixture.plane.ca.read_bytes()).decode()
         return json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "case",
             "contexts": [{"name": "case", "context": {"cluster": "c", "user": "u"}}],
             "clusters": [{"name": "c", "cluster": {
-                "server": self.stage.plane.url_for_guest, "certificate-authority-data": ca}}],
-            "users": [{"name": "u", "user": {"token": self.stage.token.decode().strip()}}],
+                "server": self.fixture.plane.url_for_guest, "certificate-authority-data": ca}}],
+            "users": [{"name": "u", "user": {"token": self.fixture.token.decode().strip()}}],
         })
 
     def test_the_reconciler_connects_with_a_kubeconfig(self) -> None:
         """[R-CLI-13]"""
-        machine = self.stage.machine
+        machine = self.fixture.machine
         machine.run("mkdir /run/case-kubeconfig", check=True)
         machine.write_file(_FILE, self.text().encode())
         machine.run(f"chown {USER} {_FILE}", check=True)

@@ -9,12 +9,12 @@ import pytest
 from tools.testbed.cluster.logical_volume import LogicalVolume
 
 from .case import MIB, Case
-from .stage import NODE, VOLUME_GROUP
+from .fixture import NODE, VOLUME_GROUP
 
 
 class Ledger(Case):
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     def page(self) -> str:
         return self.get("ledger")
@@ -24,13 +24,13 @@ class Ledger(Case):
 
     def get(self, page: str) -> str:
         """Empty while the port is closed, as directly after a start."""
-        return self.stage.machine.run(
+        return self.fixture.machine.run(
             f"curl --silent --max-time 5 http://127.0.0.1:8080/{page}").output.strip()
 
     def restart(self, *flags: str) -> None:
         """The reconciler reads the list of volumes when it starts."""
-        self.stage.reconciler.set_flags(*flags)
-        self.stage.reconciler.restart()
+        self.fixture.reconciler.set_flags(*flags)
+        self.fixture.reconciler.restart()
 
     def orphan(self, owner: str = "", name: str = "") -> str:
         """The path of a new volume with the name of an object, which may or may not have it as its
@@ -42,11 +42,11 @@ class Ledger(Case):
         return f"/dev/{VOLUME_GROUP}/{name}"
 
     def remove_in_the_end(self, name: str) -> None:
-        self.addCleanup(self.stage.machine.run, f"lvremove -q -f {VOLUME_GROUP}/{name}")
+        self.addCleanup(self.fixture.machine.run, f"lvremove -q -f {VOLUME_GROUP}/{name}")
 
     def own(self) -> str:
         """The owner mark of the reconciler's volumes."""
-        node = json.loads(self.stage.plane.kubectl("get", "node", NODE, "--output=json"))
+        node = json.loads(self.fixture.plane.kubectl("get", "node", NODE, "--output=json"))
         return f"kube/{node['metadata']['uid']}"
 
     def owner(self, name: str) -> str:
@@ -58,7 +58,7 @@ class Ledger(Case):
     def let_go_by_hand(self, volume: LogicalVolume) -> None:
         """The object is deleted and its volume stays, as after a removal of its finalizer by
         hand."""
-        self.stage.reconciler.stop()
+        self.fixture.reconciler.stop()
         volume.delete()
         volume.set_finalizers()
         self.assertIsNone(volume.read())
@@ -104,9 +104,9 @@ class Ledger(Case):
         self.let_go_by_hand(lost)
         self.addCleanup(self.restart)
         self.restart("--remove-orphans-after=10s")
-        self.eventually("the reconciler warns", lambda: "only warns" in self.stage.reconciler.log(),
+        self.eventually("the reconciler warns", lambda: "only warns" in self.fixture.reconciler.log(),
                         self.page)
-        left = self.stage.volumes()
+        left = self.fixture.volumes()
         for path in stay:
             self.assertIn(path.rpartition("/")[2], left)
             self.assertIn(f"volume {path} of", self.page())
@@ -120,4 +120,4 @@ class Ledger(Case):
         self.shell(f"lvchange -q --deltag lvmd.v1:owner={self.own()} {VOLUME_GROUP}/{uid}")
         self.restart()
         self.eventually("it is marked", lambda: self.owner(uid) == self.own(),
-                        self.stage.describe)
+                        self.fixture.describe)

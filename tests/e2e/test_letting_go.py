@@ -6,14 +6,14 @@ import pytest
 from tools.testbed.cluster.logical_volume import GROUP
 
 from .case import MIB, Case, finalizers
-from .stage import VOLUME_GROUP
+from .fixture import VOLUME_GROUP
 
 FAILED_PRECONDITION = 9
 
 
 class LettingGo(Case):
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     @pytest.mark.long
     def test_a_volume_in_use_is_abandoned(self) -> None:

@@ -12,7 +12,7 @@ from tools.testbed.cluster.logical_volume import GROUP
 from . import node_capacity, second_group
 from .case import MIB, Case, condition, finalizers
 from .second_group import SecondGroup
-from .stage import VOLUME_GROUP
+from .fixture import VOLUME_GROUP
 
 _ROLE = "lvmd-reconciler"
 FAILED_PRECONDITION = 9
@@ -21,15 +21,15 @@ FAILED_PRECONDITION = 9
 @pytest.mark.long
 class MovedClasses(Case):
     def setUp(self) -> None:
-        self.second = SecondGroup(self.stage.machine)
+        self.second = SecondGroup(self.fixture.machine)
         self.addCleanup(self.second.remove)
         self.second.make()
 
     def set_classes(self, **volume_groups: str) -> None:
         self.second.set_classes(**volume_groups)
         self.eventually("lvmd reports the classes", lambda: (
-            volume_groups.keys() <= node_capacity.told(self.stage).keys()),
-            lambda: json.dumps(node_capacity.told(self.stage)))
+            volume_groups.keys() <= node_capacity.told(self.fixture).keys()),
+            lambda: json.dumps(node_capacity.told(self.fixture)))
 
     def test_a_volume_is_found_in_the_group_that_its_class_left(self) -> None:
         """[R-DELETE-2]"""
@@ -58,10 +58,10 @@ class MovedClasses(Case):
         self.let_status_be_written(False)
         volume = self.volume()
         uid = volume.create(self.spec("8Mi"))
-        self.eventually("the volume is made", lambda: uid in self.stage.volumes(),
-                        self.stage.describe)
+        self.eventually("the volume is made", lambda: uid in self.fixture.volumes(),
+                        self.fixture.describe)
         volume.change(deviceClass="second")
-        self.stage.reconciler.restart()
+        self.fixture.reconciler.restart()
         self.let_status_be_written(True)
         message = self.wait_for_code(volume, FAILED_PRECONDITION)
         self.assertIn('"second"', message)
@@ -77,5 +77,5 @@ class MovedClasses(Case):
     def let_status_be_written(self, may: bool) -> None:
         resource = "logicalvolumes/status" if may else "logicalvolumes/none"
         patch = [{"op": "replace", "path": "/rules/1/resources", "value": [resource]}]
-        self.stage.plane.kubectl("patch", "clusterrole", _ROLE, "--type=json",
+        self.fixture.plane.kubectl("patch", "clusterrole", _ROLE, "--type=json",
                                  f"--patch={json.dumps(patch)}")

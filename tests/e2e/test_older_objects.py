@@ -5,7 +5,7 @@ import pytest
 from tools.testbed.cluster.logical_volume import LEGACY_GROUP
 
 from .case import MIB, Case
-from .stage import NODE, VOLUME_GROUP
+from .fixture import NODE, VOLUME_GROUP
 
 FAILED_PRECONDITION = 9
 
@@ -21,7 +21,7 @@ class OlderObjects(Case):
         self.assertIn("thin", message)
         self.assert_no_volume(uid)
         # The class is that of its volume, which was made by hand here, as after a restore.
-        self.stage.machine.run(f"lvcreate -q -y -n {uid} -L 64M {VOLUME_GROUP}", check=True)
+        self.fixture.machine.run(f"lvcreate -q -y -n {uid} -L 64M {VOLUME_GROUP}", check=True)
         self.wait_for_size(volume, "64Mi")
         volume.change(size="128Mi")
         self.wait_for_size(volume, "128Mi")

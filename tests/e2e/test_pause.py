@@ -63,7 +63,7 @@ class _ExpiresWatches:
 @pytest.mark.long
 class Pause(Case):
     def use_proxy(self, policy: Policy) -> None:
-        plane, reconciler = self.stage.plane, self.stage.reconciler
+        plane, reconciler = self.fixture.plane, self.fixture.reconciler
         proxy = self.enterContext(FaultProxy(
             plane.url, plane.ca, plane.server_certificate, plane.server_key, policy))
         self.addCleanup(reconciler.restart)

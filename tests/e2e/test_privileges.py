@@ -9,10 +9,10 @@ CAPABILITY_SETS = ("CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb")
 
 class Privileges(Case):
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     def status(self) -> dict[str, str]:
-        text = self.shell(f"cat /proc/{self.stage.reconciler.pid()}/status")
+        text = self.shell(f"cat /proc/{self.fixture.reconciler.pid()}/status")
         return dict(line.split(":\t", 1) for line in text.splitlines() if ":\t" in line)
 
     def test_reconciler_is_unprivileged(self) -> None:
@@ -32,13 +32,13 @@ class Privileges(Case):
         connect = ("python3 -c \"import socket; "
                    "socket.socket(socket.AF_UNIX).connect('/run/topolvm/lvmd.sock')\"")
         as_user = f"setpriv --reuid={USER} --regid={USER}"
-        refused = self.stage.machine.run(f"{as_user} --clear-groups {connect}")
+        refused = self.fixture.machine.run(f"{as_user} --clear-groups {connect}")
         self.assertNotEqual(refused.exit_code, 0)
         self.assertIn("Permission denied", refused.output)
         self.shell(f"{as_user} --groups=lvmd {connect}")
 
     def test_the_token_is_not_logged(self) -> None:
         """[R-KUBE-11]"""
-        log = self.stage.reconciler.log()
+        log = self.fixture.reconciler.log()
         self.assertIn("started, version", log)
-        self.assertNotIn(self.stage.token.decode(), log)
+        self.assertNotIn(self.fixture.token.decode(), log)

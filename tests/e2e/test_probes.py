@@ -7,7 +7,7 @@ from .case import Case
 class Probes(Case):
     def get(self, page: str) -> tuple[str, str]:
         """The HTTP status and the text of a page of the running reconciler."""
-        done = self.stage.machine.run(
+        done = self.fixture.machine.run(
             "curl --silent --max-time 5 --write-out '\\n%{http_code}' "
             f"http://127.0.0.1:8080{page}", check=True)
         text, _, code = done.output.strip().rpartition("\n")
@@ -15,16 +15,16 @@ class Probes(Case):
 
     def test_ready_only_while_lvmd_runs(self) -> None:
         """[R-SERVE-1, R-SERVE-3, R-CLI-11]"""
-        self.addCleanup(self.stage.machine.run, "systemctl start lvmd.socket lvmd.service",
+        self.addCleanup(self.fixture.machine.run, "systemctl start lvmd.socket lvmd.service",
                         check=True)
         self.eventually("ready", lambda: self.get("/readyz")[0] == "200",
                         lambda: str(self.get("/readyz")))
-        self.stage.machine.run("systemctl stop lvmd.socket lvmd-ro.socket lvmd.service", check=True)
+        self.fixture.machine.run("systemctl stop lvmd.socket lvmd-ro.socket lvmd.service", check=True)
         self.eventually("not ready", lambda: self.get("/readyz")[0] == "503",
                         lambda: str(self.get("/readyz")))
         self.assertIn("lvmd does not report its capacity", self.get("/readyz")[1])
         self.assertEqual(self.get("/healthz")[0], "200")
-        self.stage.machine.run("systemctl start lvmd.socket lvmd.service", check=True)
+        self.fixture.machine.run("systemctl start lvmd.socket lvmd.service", check=True)
         self.eventually("ready again", lambda: self.get("/readyz")[0] == "200",
                         lambda: str(self.get("/readyz")))
 

@@ -31,7 +31,7 @@ class RefusedSnapshots(SnapshotCase):
 
     def set_snapshot(self, volume: LogicalVolume, **fields: Any) -> None:
         """Fields of status.snapshot, as written by another operator."""
-        self.stage.plane.kubectl(
+        self.fixture.plane.kubectl(
             "patch", f"logicalvolumes.{GROUP}", volume.name, "--subresource=status", "--type=merge",
             f"--patch={json.dumps({'status': {'snapshot': fields}})}")
 
@@ -72,7 +72,7 @@ class RefusedSnapshots(SnapshotCase):
         self.run_with()
         snapshot, uid = self.snapshot(origin)
         self.wait_for_size(snapshot, "64Mi")
-        self.stage.reconciler.stop()
+        self.fixture.reconciler.stop()
         foreign = {"operation": "Backup", "phase": "Succeeded", "version": "v0.1",
                    "repository": f"{REPOSITORIES}/theirs", "snapshotID": "4bba301e"}
         self.set_snapshot(snapshot, **foreign)
@@ -102,6 +102,6 @@ class RefusedSnapshots(SnapshotCase):
         copy, copy_uid = self.copy(snapshot)
         self.wait_for_reason(copy, "Ready", "ForeignSnapshot")
         self.assert_no_volume(copy_uid)
-        self.assertNotIn(f"{copy.name}: reconciliation did not finish", self.stage.reconciler.log())
+        self.assertNotIn(f"{copy.name}: reconciliation did not finish", self.fixture.reconciler.log())
         self.set_snapshot(snapshot, repository=repository)
         self.wait_for_phase(copy, "Pending")

@@ -6,7 +6,7 @@ import pytest
 from tools.testbed.cluster.logical_volume import LogicalVolume
 
 from .case import MIB, Case, condition
-from .stage import VOLUME_GROUP
+from .fixture import VOLUME_GROUP
 
 NOT_FOUND, OUT_OF_RANGE = 5, 11
 
@@ -14,7 +14,7 @@ NOT_FOUND, OUT_OF_RANGE = 5, 11
 @pytest.mark.long
 class Sources(Case):
     def shell(self, command: str) -> str:
-        return self.stage.machine.run(command, check=True).output.strip()
+        return self.fixture.machine.run(command, check=True).output.strip()
 
     def write(self, uid: str, words: str) -> None:
         self.shell(f"echo '{words}' | dd of=/dev/{VOLUME_GROUP}/{uid} conv=fsync,notrunc status=none")

@@ -12,7 +12,7 @@ import pytest
 from .case import status
 from .online_case import OnlineCase
 from .online_snapshots import NAMESPACE, REPOSITORIES, SECRET, STORAGE
-from .stage import NODE
+from .fixture import NODE
 
 
 class Storages(OnlineCase):
@@ -21,7 +21,7 @@ class Storages(OnlineCase):
         manifest = self.online.storage(
             {"provider": "local", "local": {"path": path, "secretName": secret}}, **spec)
         manifest["metadata"]["name"] = name
-        self.addCleanup(self.stage.plane.kubectl, "delete", "snapshotbackupstorage", name,
+        self.addCleanup(self.fixture.plane.kubectl, "delete", "snapshotbackupstorage", name,
                         f"--namespace={NAMESPACE}", "--ignore-not-found")
         self.online.apply(manifest)
 
@@ -43,7 +43,7 @@ class Storages(OnlineCase):
         self.assertEqual(status(found)["node"], NODE)
         self.assertEqual(status(found).get("message", ""), "")
         self.assertRegex(status(found)["lastChecked"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$")
-        left = self.stage.machine.run(f"ls -A {REPOSITORIES}", check=True).output
+        left = self.fixture.machine.run(f"ls -A {REPOSITORIES}", check=True).output
         self.assertNotIn(".lvmd-check", left)
 
     @pytest.mark.long
@@ -61,7 +61,7 @@ class Storages(OnlineCase):
         self.apply("locked", secret="late")
         self.assertIn(f"there is no Secret {NAMESPACE}/late",
                       status(self.wait_for_phase("locked", "Error"))["message"])
-        self.addCleanup(self.stage.plane.kubectl, "delete", "secret", "late",
+        self.addCleanup(self.fixture.plane.kubectl, "delete", "secret", "late",
                         f"--namespace={NAMESPACE}")
         self.online.apply({"apiVersion": "v1", "kind": "Secret",
                            "metadata": {"name": "late", "namespace": NAMESPACE},

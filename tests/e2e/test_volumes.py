@@ -4,7 +4,7 @@ from typing import Any
 
 from tools.testbed.cluster.logical_volume import GROUP, LEGACY_GROUP
 
-from . import stage
+from . import fixture
 from .case import MIB, Case, finalizers, status
 
 FOREIGN_FINALIZER = "example.com/keep"
@@ -53,7 +53,7 @@ class Volumes(Case):
     def test_objects_of_another_node_are_left_alone(self) -> None:
         """[R-OBJ-11]"""
         foreign, own = self.volume("-foreign"), self.volume("-own")
-        foreign_uid = foreign.create({**self.spec("64Mi"), "nodeName": f"not-{stage.NODE}"})
+        foreign_uid = foreign.create({**self.spec("64Mi"), "nodeName": f"not-{fixture.NODE}"})
         before = foreign.read()
         own.create(self.spec("64Mi"))
         self.wait_for_size(own, "64Mi")  # the objects before it have been read by then

@@ -27,7 +27,7 @@ rpc_tests = executable(
     'test_state.cpp',
     'test_stop.cpp',
     'test_transfer_watch.cpp',
-    'test_restore_marks.cpp',
+    'test_restore_tags.cpp',
     'test_transfers.cpp',
     'test_worker.cpp',
     'test_status.cpp',

@@ -8,7 +8,7 @@
 #include "lvmd/ipc/convert.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/fakes/layout.hpp"
-#include "tests/rpc/csi_node_stage.hpp"
+#include "tests/rpc/csi_node_fixture.hpp"
 #include "tests/rpc/rig.hpp"
 
 using namespace lvmd;

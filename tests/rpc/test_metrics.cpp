@@ -7,7 +7,7 @@
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/rpc/rig.hpp"
-#include "tests/rpc/transfer_stage.hpp"
+#include "tests/rpc/transfer_fixture.hpp"
 
 using namespace lvmd;
 using namespace lvmd::contract;
@@ -70,9 +70,9 @@ TEST_CASE("idle and broken scrapers delay neither other scrapers nor shutdown [P
 }
 
 TEST_CASE("transfers are counted by operation and phase [P-METRIC-5, P-METRIC-6]", "[rpc]") {
-  TransferStage stage{start_node_with_metrics()};
-  REQUIRE(stage.client.start_backup(backup_request()).ok());
-  const std::string text = scrape(stage.node->metrics_socket());
+  TransferFixture fixture{start_node_with_metrics()};
+  REQUIRE(fixture.client.start_backup(backup_request()).ok());
+  const std::string text = scrape(fixture.node->metrics_socket());
   CHECK(has_line(text, R"(lvmd_transfers{operation="backup",phase="pending"} 1)"));
   CHECK(has_line(text, R"(lvmd_transfers{operation="backup",phase="failed"} 0)"));
   CHECK(has_line(text, R"(lvmd_transfers{operation="delete",phase="running"} 0)"));

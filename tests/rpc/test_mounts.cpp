@@ -4,7 +4,7 @@
 
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
-#include "tests/rpc/mount_stage.hpp"
+#include "tests/rpc/mount_fixture.hpp"
 #include "tests/rpc/rig.hpp"
 
 using namespace lvmd;

@@ -25,7 +25,7 @@ v1::SetOwnerRequest owner_request(const std::string& owner, const std::string& n
   return request;
 }
 
-struct Stage {
+struct Fixture {
   std::unique_ptr<fakes::FakeNode> node = start_node();
   Client client{node->socket()};
   std::unique_ptr<client::VolumeService> service = client::make_lvmd_client(node->socket());
@@ -50,104 +50,105 @@ struct Stage {
 
 TEST_CASE("an owner is set, replaced and cleared, and each call can be repeated [P-OWNER-1]",
           "[rpc]") {
-  Stage stage;
-  REQUIRE(stage.client.create(create_request("thick", "one", kExtent)).ok());
-  CHECK(stage.listed().owner().empty());
+  Fixture fixture;
+  REQUIRE(fixture.client.create(create_request("thick", "one", kExtent)).ok());
+  CHECK(fixture.listed().owner().empty());
   for (const std::string& owner :
        {kOwner, kOwner, std::string{"kube/other"}, std::string{}, std::string{}, kOwner}) {
     CAPTURE(owner);
-    CHECK(stage.client.set_owner(owner_request(owner)).ok());
-    CHECK(stage.listed().owner() == owner);
+    CHECK(fixture.client.set_owner(owner_request(owner)).ok());
+    CHECK(fixture.listed().owner() == owner);
   }
-  const auto tags = stage.tags();
+  const auto tags = fixture.tags();
   CHECK(std::ranges::count_if(
             tags, [](const std::string& tag) { return model::private_key(tag) == "owner"; }) == 1);
 }
 
 TEST_CASE("a volume is created with its owner in one command [P-OWNER-2]", "[rpc]") {
-  Stage stage;
-  REQUIRE(stage.service->create({.volume = {"one", "thin"}, .size = {kExtent}, .owner = kOwner}));
-  CHECK(stage.listed().owner() == kOwner);
-  REQUIRE(stage.service->create_snapshot({.name = "two", .device_class = "thin"}, "one", "ro",
-                                         {kExtent}, kOwner));
-  CHECK(stage.listed("two").owner() == kOwner);
+  Fixture fixture;
+  REQUIRE(fixture.service->create({.volume = {"one", "thin"}, .size = {kExtent}, .owner = kOwner}));
+  CHECK(fixture.listed().owner() == kOwner);
+  REQUIRE(fixture.service->create_snapshot({.name = "two", .device_class = "thin"}, "one", "ro",
+                                           {kExtent}, kOwner));
+  CHECK(fixture.listed("two").owner() == kOwner);
   // One change each; TopoLVM's protocol does not show the owner.
-  CHECK(stage.node->worker("vg_thick").requests() == 2);
-  CHECK(listed(stage.client, "thin", "one").tags().empty());
+  CHECK(fixture.node->worker("vg_thick").requests() == 2);
+  CHECK(listed(fixture.client, "thin", "one").tags().empty());
 }
 
 TEST_CASE("the idempotency check ignores the owner [P-OWNER-3, P-IDEM-3]", "[rpc]") {
-  Stage stage;
+  Fixture fixture;
   const client::VolumeName one{.name = "one", .device_class = "thick"};
-  REQUIRE(stage.service->create({.volume = one, .size = {kExtent}, .owner = kOwner}));
-  CHECK(stage.service->create({.volume = one, .size = {kExtent}}));
-  CHECK(stage.service->create({.volume = one, .size = {kExtent}, .owner = "kube/other"}));
-  CHECK(stage.listed().owner() == kOwner);
+  REQUIRE(fixture.service->create({.volume = one, .size = {kExtent}, .owner = kOwner}));
+  CHECK(fixture.service->create({.volume = one, .size = {kExtent}}));
+  CHECK(fixture.service->create({.volume = one, .size = {kExtent}, .owner = "kube/other"}));
+  CHECK(fixture.listed().owner() == kOwner);
 }
 
 TEST_CASE("an invalid owner, and a volume that does not exist, are refused [P-OWNER-1, P-OWNER-2]",
           "[rpc]") {
-  Stage stage;
-  REQUIRE(stage.client.create(create_request("thick", "one", kExtent)).ok());
+  Fixture fixture;
+  REQUIRE(fixture.client.create(create_request("thick", "one", kExtent)).ok());
   for (const std::string& wrong :
        {std::string{"two words"}, std::string{"@a"}, std::string(257, 'a')}) {
     CAPTURE(wrong);
-    const auto refused = stage.client.set_owner(owner_request(wrong));
+    const auto refused = fixture.client.set_owner(owner_request(wrong));
     CHECK(refused.code == Code::kInvalidArgument);
     CHECK(refused.reason == reason::kInvalidTag);
   }
-  const auto made =
-      stage.service->create({.volume = {"two", "thick"}, .size = {kExtent}, .owner = "two words"});
+  const auto made = fixture.service->create(
+      {.volume = {"two", "thick"}, .size = {kExtent}, .owner = "two words"});
   REQUIRE_FALSE(made);
   CHECK(made.error().code == Code::kInvalidArgument);
   CHECK(made.error().message.contains("lvmd-owner"));
-  CHECK(stage.client.set_owner(owner_request(kOwner, "nobody")).reason == reason::kVolumeNotFound);
-  CHECK(stage.client.set_owner(owner_request(kOwner, "one", "gold")).reason ==
+  CHECK(fixture.client.set_owner(owner_request(kOwner, "nobody")).reason ==
+        reason::kVolumeNotFound);
+  CHECK(fixture.client.set_owner(owner_request(kOwner, "one", "gold")).reason ==
         reason::kUnknownDeviceClass);
-  CHECK(stage.listed().owner().empty());
+  CHECK(fixture.listed().owner().empty());
 }
 
 TEST_CASE("SetOwner also replaces the claim and the PersistentVolume [P-TAG-11]", "[rpc]") {
-  Stage stage;
+  Fixture fixture;
   const client::VolumeName one{.name = "one", .device_class = "thick"};
-  REQUIRE(stage.service->create(
+  REQUIRE(fixture.service->create(
       {.volume = one, .size = {kExtent}, .owner = kOwner, .claim = "shop/first"}));
-  REQUIRE(stage.service->set_owner(one, kOwner, "shop/second", "name=a&options=b#2cc"));
-  REQUIRE(stage.service->set_owner(one, ""));
-  CHECK(stage.service->set_owner(one, kOwner, "shop/third", "a,b").error().reason ==
+  REQUIRE(fixture.service->set_owner(one, kOwner, "shop/second", "name=a&options=b#2cc"));
+  REQUIRE(fixture.service->set_owner(one, ""));
+  CHECK(fixture.service->set_owner(one, kOwner, "shop/third", "a,b").error().reason ==
         reason::kInvalidTag);
-  CHECK(stage.listed().status().claim() == "shop/second");
-  CHECK(stage.listed().status().persistent_volume() == "name=a&options=b#2cc");
+  CHECK(fixture.listed().status().claim() == "shop/second");
+  CHECK(fixture.listed().status().persistent_volume() == "name=a&options=b#2cc");
 }
 
 TEST_CASE("a volume keeps the claim of its creation, and copies do not inherit it [P-TAG-10]",
           "[rpc]") {
-  Stage stage;
-  const auto claim_of = [&stage](const std::string& name) {
-    const auto tags = stage.tags(name);
+  Fixture fixture;
+  const auto claim_of = [&fixture](const std::string& name) {
+    const auto tags = fixture.tags(name);
     return std::string{model::claim_of(tags).value_or("none")};
   };
   const auto thin = [](const char* name) {
     return client::VolumeName{.name = name, .device_class = "thin"};
   };
   const std::string longest = std::string(63, 's') + "/" + std::string(253, 'n');
-  REQUIRE(stage.service->create(
+  REQUIRE(fixture.service->create(
       {.volume = thin("one"), .size = {kExtent}, .owner = kOwner, .claim = longest}));
   REQUIRE(
-      stage.service->create_snapshot(thin("clone"), "one", "rw", {kExtent}, kOwner, "shop/copy"));
-  REQUIRE(stage.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner));
-  CHECK(stage.node->worker("vg_thick").requests() == 3);
+      fixture.service->create_snapshot(thin("clone"), "one", "rw", {kExtent}, kOwner, "shop/copy"));
+  REQUIRE(fixture.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner));
+  CHECK(fixture.node->worker("vg_thick").requests() == 3);
 
-  CHECK(stage.service->create({.volume = thin("one"), .size = {kExtent}, .owner = kOwner}));
-  CHECK(stage.service->create(
+  CHECK(fixture.service->create({.volume = thin("one"), .size = {kExtent}, .owner = kOwner}));
+  CHECK(fixture.service->create(
       {.volume = thin("one"), .size = {kExtent}, .owner = kOwner, .claim = "shop/other"}));
-  CHECK(
-      stage.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner, "shop/late"));
+  CHECK(fixture.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner,
+                                         "shop/late"));
   CHECK(claim_of("one") == longest);
   CHECK(claim_of("clone") == "shop/copy");
   CHECK(claim_of("frozen") == "none");
 
-  const auto refused = stage.service->create(
+  const auto refused = fixture.service->create(
       {.volume = thin("two"), .size = {kExtent}, .owner = kOwner, .claim = "shop/a b"});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().reason == reason::kInvalidTag);
@@ -155,11 +156,11 @@ TEST_CASE("a volume keeps the claim of its creation, and copies do not inherit i
 }
 
 TEST_CASE("all classes are listed, with the problem of an unusable one [P-OWNER-4]", "[rpc]") {
-  Stage stage;
-  REQUIRE(stage.client.create(create_request("thick", "b", kExtent)).ok());
-  REQUIRE(stage.client.create(create_request("striped", "a", 2 * kExtent)).ok());
-  REQUIRE(stage.client.create(create_request("thin", "a-thin", kExtent)).ok());
-  const auto all = stage.client.list_volumes();
+  Fixture fixture;
+  REQUIRE(fixture.client.create(create_request("thick", "b", kExtent)).ok());
+  REQUIRE(fixture.client.create(create_request("striped", "a", 2 * kExtent)).ok());
+  REQUIRE(fixture.client.create(create_request("thin", "a-thin", kExtent)).ok());
+  const auto all = fixture.client.list_volumes();
   REQUIRE(all.ok());
   std::vector<std::string> classes;
   for (const v1::ClassState& state : all.response.classes())
@@ -173,32 +174,32 @@ TEST_CASE("all classes are listed, with the problem of an unusable one [P-OWNER-
   for (const v1::OwnedVolume& volume : all.response.volumes()) paths.push_back(volume.path());
   CHECK(paths ==
         std::vector<std::string>{"/dev/vg_striped/a", "/dev/vg_thick/a-thin", "/dev/vg_thick/b"});
-  CHECK(stage.listed("b").device_class() == "thick");
-  CHECK(stage.listed("b").size_bytes() == kExtent);
+  CHECK(fixture.listed("b").device_class() == "thick");
+  CHECK(fixture.listed("b").size_bytes() == kExtent);
 }
 
 TEST_CASE("each group is listed with its health and its degraded volumes [P-OWNER-6]", "[rpc]") {
-  Stage stage;
+  Fixture fixture;
   const auto condition = [&](const std::string& name) {
-    const auto inventory = stage.service->inventory();
+    const auto inventory = fixture.service->inventory();
     REQUIRE(inventory.has_value());
     return inventory->groups.at(name);
   };
-  REQUIRE(stage.client.create(create_request("thick", "one", kExtent)).ok());
+  REQUIRE(fixture.client.create(create_request("thick", "one", kExtent)).ok());
   CHECK(eventually([&] { return condition("vg_thick").is_serving; }));
   CHECK(condition("vg_thick").degraded_volumes == 0);
   CHECK_FALSE(condition("vg_absent").is_serving);
-  REQUIRE(stage.node->by_hand("vg_thick", [](fakes::FakeGroup& group) { group.degrade("one"); }));
+  REQUIRE(fixture.node->by_hand("vg_thick", [](fakes::FakeGroup& group) { group.degrade("one"); }));
   CHECK(eventually([&] { return condition("vg_thick").degraded_volumes == 1; }));
   // The volumes of a group whose disk hangs can still be listed.
-  REQUIRE(stage.node->announce_observer_step("vg_thick", "read /dev/sdx", std::chrono::seconds{7},
-                                             std::chrono::seconds{8}));
+  REQUIRE(fixture.node->announce_observer_step("vg_thick", "read /dev/sdx", std::chrono::seconds{7},
+                                               std::chrono::seconds{8}));
   CHECK(eventually([&] { return !condition("vg_thick").is_serving; }));
 }
 
 TEST_CASE("the read-only socket does not serve the owner calls [P-OWNER-5]", "[rpc]") {
-  Stage stage;
-  Client reader{stage.node->read_only_socket()};
+  Fixture fixture;
+  Client reader{fixture.node->read_only_socket()};
   CHECK(reader.list_volumes().code == Code::kUnimplemented);
   CHECK(reader.set_owner(owner_request(kOwner)).code == Code::kUnimplemented);
 }
@@ -207,16 +208,17 @@ TEST_CASE(
     "the reconciler gets the default class, and the classes that lvmd can't list [R-DELETE-2, "
     "R-CREATE-8]",
     "[rpc]") {
-  Stage stage;
-  REQUIRE(stage.service->create({.volume = {"one", "thick"}, .size = {kExtent}, .owner = kOwner}));
-  const auto inventory = stage.service->inventory();
+  Fixture fixture;
+  REQUIRE(
+      fixture.service->create({.volume = {"one", "thick"}, .size = {kExtent}, .owner = kOwner}));
+  const auto inventory = fixture.service->inventory();
   REQUIRE(inventory.has_value());
   CHECK(inventory->is_complete);
   REQUIRE(inventory->volumes.size() == 1);
   CHECK(inventory->volumes.front().owner == kOwner);
   CHECK(inventory->classes == std::set<std::string>{"", "thick", "thin", "striped"});
   CHECK(std::ranges::count(inventory->unusable, "absent", &api::UnusableClass::name) == 1);
-  CHECK(stage.service->default_class() == "thick");
-  REQUIRE(stage.service->set_owner({.name = "one", .device_class = "thick"}, ""));
-  CHECK(stage.service->inventory()->volumes.front().owner.empty());
+  CHECK(fixture.service->default_class() == "thick");
+  REQUIRE(fixture.service->set_owner({.name = "one", .device_class = "thick"}, ""));
+  CHECK(fixture.service->inventory()->volumes.front().owner.empty());
 }

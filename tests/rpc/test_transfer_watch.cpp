@@ -2,7 +2,7 @@
 #include <chrono>
 
 #include "tests/catch_runner/catch.hpp"
-#include "tests/rpc/transfer_stage.hpp"
+#include "tests/rpc/transfer_fixture.hpp"
 
 using namespace lvmd;
 using namespace lvmd::contract;
@@ -28,18 +28,18 @@ auto is_in(v1::Phase phase) {
 TEST_CASE(
     "Watch sends the current transfer, its progress and its end, and ends with OK [P-XFER-14]",
     "[rpc]") {
-  TransferStage stage;
-  stage.run_backup();
-  const auto watch = stage.client.watch_transfer(kBackup);
+  TransferFixture fixture;
+  fixture.run_backup();
+  const auto watch = fixture.client.watch_transfer(kBackup);
   const auto running = first(*watch, is_in(v1::PHASE_RUNNING));
   REQUIRE(running);
   CHECK(running->name() == "snap");
-  REQUIRE(stage.node->movers().write(key_of(kBackup), [](v1::Transfer& transfer) {
+  REQUIRE(fixture.node->movers().write(key_of(kBackup), [](v1::Transfer& transfer) {
     transfer.mutable_progress()->set_done_bytes(4096);
   }));
   REQUIRE(
       first(*watch, [](const auto& transfer) { return transfer.progress().done_bytes() == 4096; }));
-  stage.end(kBackup, v1::PHASE_SUCCEEDED);
+  fixture.end(kBackup, v1::PHASE_SUCCEEDED);
   const auto last = first(*watch, is_in(v1::PHASE_SUCCEEDED));
   REQUIRE(last);
   CHECK(last->snapshot_id() == "0123abcd");
@@ -49,10 +49,10 @@ TEST_CASE(
 }
 
 TEST_CASE("an ended transfer is sent once, and the stream ends [P-XFER-14]", "[rpc]") {
-  TransferStage stage;
-  stage.run_backup();
-  stage.end(kBackup, v1::PHASE_SUCCEEDED);
-  const auto watch = stage.client.watch_transfer(kBackup);
+  TransferFixture fixture;
+  fixture.run_backup();
+  fixture.end(kBackup, v1::PHASE_SUCCEEDED);
+  const auto watch = fixture.client.watch_transfer(kBackup);
   const auto sent = watch->next(kLimit);
   REQUIRE(sent);
   CHECK(sent->phase() == v1::PHASE_SUCCEEDED);
@@ -66,20 +66,20 @@ TEST_CASE(
     "[P-XFER-3]",
     "[rpc]") {
   const auto measure = [] {
-    TransferStage stage;
-    stage.run_backup();
-    const auto watch = stage.client.watch_transfer(kBackup);
+    TransferFixture fixture;
+    fixture.run_backup();
+    const auto watch = fixture.client.watch_transfer(kBackup);
     REQUIRE(watch->next(kLimit));
     const auto death = std::chrono::steady_clock::now();
-    stage.node->movers().kill(key_of(kBackup));
+    fixture.node->movers().kill(key_of(kBackup));
     const auto failed = first(*watch, is_in(v1::PHASE_FAILED));
     const auto taken = std::chrono::steady_clock::now() - death;
     REQUIRE(failed);
     CHECK(failed->error().reason() == "Interrupted");
     CHECK(failed->error().transient());
     REQUIRE(watch->end(kLimit));
-    CHECK(stage.client.transfer(kBackup).response.error().reason() == "Interrupted");
-    const auto again = stage.client.start_backup(backup_request());
+    CHECK(fixture.client.transfer(kBackup).response.error().reason() == "Interrupted");
+    const auto again = fixture.client.start_backup(backup_request());
     REQUIRE(again.ok());
     CHECK(again.response.attempt() == 2);
     return taken;
@@ -91,33 +91,33 @@ TEST_CASE(
     "a stream ends with UNAVAILABLE when lvmd stops, and the transfer continues [P-STOP-2, "
     "P-XFER-3]",
     "[rpc]") {
-  TransferStage stage;
-  stage.run_backup();
-  const auto watch = stage.client.watch_transfer(kBackup);
+  TransferFixture fixture;
+  fixture.run_backup();
+  const auto watch = fixture.client.watch_transfer(kBackup);
   REQUIRE(watch->next(kLimit));
-  REQUIRE(stage.node->send_stop());
-  CHECK(stage.node->wait_for_exit(kLimit) == 0);
+  REQUIRE(fixture.node->send_stop());
+  CHECK(fixture.node->wait_for_exit(kLimit) == 0);
   const auto end = watch->end(kLimit);
   REQUIRE(end);
   CHECK(end->code == Code::kUnavailable);
-  CHECK(stage.node->movers().requests().size() == 1);
+  CHECK(fixture.node->movers().requests().size() == 1);
 }
 
 TEST_CASE("a start that waits for the supervisor is answered before the server ends [P-STOP-2]",
           "[rpc]") {
-  TransferStage stage;
-  auto begun = stage.hold_backup();
-  REQUIRE(stage.node->send_stop());
-  CHECK_FALSE(stage.node->wait_for_exit(100ms));
-  stage.node->movers().release();
+  TransferFixture fixture;
+  auto begun = fixture.hold_backup();
+  REQUIRE(fixture.node->send_stop());
+  CHECK_FALSE(fixture.node->wait_for_exit(100ms));
+  fixture.node->movers().release();
   CHECK(begun.get().ok());
-  CHECK(stage.node->wait_for_exit(kLimit) == 0);
+  CHECK(fixture.node->wait_for_exit(kLimit) == 0);
 }
 
 TEST_CASE("a supervisor that dies ends a start that waits for it", "[rpc]") {
-  TransferStage stage;
-  auto begun = stage.hold_backup();
-  stage.node->close_control_channel();
+  TransferFixture fixture;
+  auto begun = fixture.hold_backup();
+  fixture.node->close_control_channel();
   CHECK_FALSE(begun.get().ok());
-  CHECK(stage.node->wait_for_exit(kLimit) == 0);
+  CHECK(fixture.node->wait_for_exit(kLimit) == 0);
 }

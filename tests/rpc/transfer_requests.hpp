@@ -1,4 +1,4 @@
-// Requests of TransferService about the volumes of a TransferStage.
+// Requests of TransferService about the volumes of a TransferFixture.
 #pragma once
 
 #include <string>

@@ -5,8 +5,8 @@
 #include "tests/catch_runner/catch.hpp"
 #include "tests/catch_runner/run_cases.hpp"
 #include "tests/contract/scratch.hpp"
+#include "tests/system/fixture.hpp"
 #include "tests/system/shell.hpp"
-#include "tests/system/stage.hpp"
 
 using namespace lvmd::contract;
 using namespace lvmd::system_tests;
@@ -33,7 +33,7 @@ exec /sbin/lvm "$@"
 END
 chmod 755 /usr/local/sbin/traced-lvm)");
     if (made.exit_code != 0) return "no traced-lvm: " + made.output;
-    set_the_stage("lvm-command-prefix: [/usr/local/sbin/traced-lvm]\n");
+    set_up_fixture("lvm-command-prefix: [/usr/local/sbin/traced-lvm]\n");
     return {};
   });
 }

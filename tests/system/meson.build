@@ -8,7 +8,7 @@ executable(
     'loop_group.cpp',
     'served_group.cpp',
     'shell.cpp',
-    'stage.cpp',
+    'fixture.cpp',
     'test_access.cpp',
     'test_capacity.cpp',
     'test_commands.cpp',
@@ -48,7 +48,7 @@ executable(
 # The contract tests on the external backend, in a separate VM.
 executable(
   'external-tests',
-  files('external_main.cpp', 'shell.cpp', 'stage.cpp'),
+  files('external_main.cpp', 'shell.cpp', 'fixture.cpp'),
   include_directories: root,
   implicit_include_directories: false,
   cpp_args: test_args,

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "tests/catch_runner/catch.hpp"
+#include "tests/system/fixture.hpp"
 #include "tests/system/shell.hpp"
-#include "tests/system/stage.hpp"
 
 namespace lvmd::system_tests {
 namespace {

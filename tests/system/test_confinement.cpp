@@ -1,6 +1,6 @@
 #include "tests/catch_runner/catch.hpp"
+#include "tests/system/fixture.hpp"
 #include "tests/system/shell.hpp"
-#include "tests/system/stage.hpp"
 
 using namespace lvmd::system_tests;
 

@@ -7,7 +7,7 @@
 #include "lib/base/error.hpp"
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
-#include "tests/system/mount_stage.hpp"
+#include "tests/system/mount_fixture.hpp"
 #include "tests/system/shell.hpp"
 
 using namespace lvmd::contract;
@@ -146,10 +146,10 @@ TEST_CASE("mounts at kubelet's targets are reported, whoever made them [P-MOUNT-
   CAPTURE(type);
   const CsiInFile csi{"csi: {node-name: node-1}"};
   must("systemctl stop lvmd.service && systemctl start lvmd-csi.socket lvmd.service");
-  MountStage stage;
-  const std::string name = stage.volume();
+  MountFixture fixture;
+  const std::string name = fixture.volume();
   must("mkfs." + type + " -q " + device_of(name));
-  const auto watch = stage.client().watch_mounts();
+  const auto watch = fixture.client().watch_mounts();
   REQUIRE(watch->next(kCallLimit));
 
   const std::string staging = kCsiTargets + ("topolvm.io/" + std::string(64, 'a')) + "/globalmount";

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "tests/catch_runner/catch.hpp"
-#include "tests/system/csi_stage.hpp"
+#include "tests/system/csi_fixture.hpp"
 #include "tests/system/shell.hpp"
 
 using namespace lvmd;
@@ -22,23 +22,23 @@ TEST_CASE(
     "an unpublished and unstaged volume is mounted nowhere, and its device may be gone "
     "[P-CSI-41]",
     "[system]") {
-  CsiStage stage;
-  const std::string name = stage.mounts.volume();
-  const auto pod = CsiStage::mount_of("a");
-  static_cast<void>(mount_in(stage.run(stage.staging_of(name))));
-  static_cast<void>(mount_in(stage.run(stage.publication_of(name, pod))));
+  CsiFixture fixture;
+  const std::string name = fixture.mounts.volume();
+  const auto pod = CsiFixture::mount_of("a");
+  static_cast<void>(mount_in(fixture.run(fixture.staging_of(name))));
+  static_cast<void>(mount_in(fixture.run(fixture.publication_of(name, pod))));
   // A second layer, as of a driver that mounts again.
-  must("mount --bind " + stage.path(stage.staging) + " " + stage.path(pod));
-  CHECK(stage.run(CsiStage::unmount_of(pod)).mounts().mounts_size() == 2);
-  CHECK_FALSE(fs::exists(stage.path(pod)));
-  CHECK(is_mounted(stage.path(stage.staging)));
-  CHECK(stage.run(CsiStage::unmount_of(stage.staging)).mounts().mounts_size() == 1);
-  CHECK_FALSE(is_mounted(stage.path(stage.staging)));
+  must("mount --bind " + fixture.path(fixture.staging) + " " + fixture.path(pod));
+  CHECK(fixture.run(CsiFixture::unmount_of(pod)).mounts().mounts_size() == 2);
+  CHECK_FALSE(fs::exists(fixture.path(pod)));
+  CHECK(is_mounted(fixture.path(fixture.staging)));
+  CHECK(fixture.run(CsiFixture::unmount_of(fixture.staging)).mounts().mounts_size() == 1);
+  CHECK_FALSE(is_mounted(fixture.path(fixture.staging)));
   // kubelet made this directory.
-  CHECK(fs::is_directory(stage.path(stage.staging)));
+  CHECK(fs::is_directory(fixture.path(fixture.staging)));
   must("udevadm settle && lvchange -an vg_thick/" + name);
-  for (const auto& target : {pod, stage.staging}) {
-    const auto reply = stage.run(CsiStage::unmount_of(target));
+  for (const auto& target : {pod, fixture.staging}) {
+    const auto reply = fixture.run(CsiFixture::unmount_of(target));
     REQUIRE(reply.has_mounts());
     CHECK(reply.mounts().mounts().empty());
   }
@@ -46,90 +46,91 @@ TEST_CASE(
 }
 
 TEST_CASE("unmounting keeps a directory that is not empty [P-CSI-41]", "[system]") {
-  const CsiStage stage;
-  const auto pod = CsiStage::mount_of("a");
-  must("mkdir " + stage.path(pod) + " && touch " + stage.path(pod) + "/data");
-  CHECK(stage.run(CsiStage::unmount_of(pod)).has_mounts());
-  CHECK(fs::exists(stage.path(pod) + "/data"));
+  const CsiFixture fixture;
+  const auto pod = CsiFixture::mount_of("a");
+  must("mkdir " + fixture.path(pod) + " && touch " + fixture.path(pod) + "/data");
+  CHECK(fixture.run(CsiFixture::unmount_of(pod)).has_mounts());
+  CHECK(fs::exists(fixture.path(pod) + "/data"));
 }
 
 TEST_CASE("a busy mount of a pod stays, and the error names the process [P-CSI-42]", "[.][long]") {
-  CsiStage stage;
-  const std::string name = stage.mounts.volume();
-  const auto pod = CsiStage::mount_of("a");
-  static_cast<void>(mount_in(stage.run(stage.staging_of(name))));
-  static_cast<void>(mount_in(stage.run(stage.publication_of(name, pod))));
+  CsiFixture fixture;
+  const std::string name = fixture.mounts.volume();
+  const auto pod = CsiFixture::mount_of("a");
+  static_cast<void>(mount_in(fixture.run(fixture.staging_of(name))));
+  static_cast<void>(mount_in(fixture.run(fixture.publication_of(name, pod))));
   const std::string pid =
-      output_of("cd " + stage.path(pod) + " && { sleep 1000 >/dev/null 2>&1 & echo $!; }");
-  const auto busy = stage.run(CsiStage::unmount_of(pod));
+      output_of("cd " + fixture.path(pod) + " && { sleep 1000 >/dev/null 2>&1 & echo $!; }");
+  const auto busy = fixture.run(CsiFixture::unmount_of(pod));
   CHECK(busy.error().reason() == "MOUNT_BUSY");
   CHECK(busy.error().message().contains("sleep (pid " + pid + ")"));
-  CHECK(is_mounted(stage.path(pod)));
+  CHECK(is_mounted(fixture.path(pod)));
   must("kill " + pid);
-  CHECK(eventually([&] { return stage.run(CsiStage::unmount_of(pod)).has_mounts(); }));
-  CHECK_FALSE(fs::exists(stage.path(pod)));
+  CHECK(eventually([&] { return fixture.run(CsiFixture::unmount_of(pod)).has_mounts(); }));
+  CHECK_FALSE(fs::exists(fixture.path(pod)));
 }
 
 TEST_CASE(
     "a published device is removed with its file, unless a process uses it [P-CSI-41, "
     "P-CSI-42]",
     "[system]") {
-  CsiStage stage;
-  const std::string name = stage.mounts.volume();
-  const auto pod = CsiStage::device_for("a");
-  static_cast<void>(mount_in(stage.run(stage.publication_of(name, pod))));
+  CsiFixture fixture;
+  const std::string name = fixture.mounts.volume();
+  const auto pod = CsiFixture::device_for("a");
+  static_cast<void>(mount_in(fixture.run(fixture.publication_of(name, pod))));
   const std::string pid =
-      output_of("{ sleep 1000 3<" + stage.path(pod) + " >/dev/null 2>&1 & echo $!; }");
-  const auto busy = stage.run(CsiStage::unmount_of(pod));
+      output_of("{ sleep 1000 3<" + fixture.path(pod) + " >/dev/null 2>&1 & echo $!; }");
+  const auto busy = fixture.run(CsiFixture::unmount_of(pod));
   CHECK(busy.error().reason() == "MOUNT_BUSY");
   CHECK(busy.error().message().contains("sleep (pid " + pid + ")"));
   must("kill " + pid);
-  CHECK(eventually([&] { return stage.run(CsiStage::unmount_of(pod)).has_mounts(); }));
-  CHECK_FALSE(fs::exists(stage.path(pod)));
-  CHECK(stage.run(CsiStage::unmount_of(pod)).has_mounts());
+  CHECK(eventually([&] { return fixture.run(CsiFixture::unmount_of(pod)).has_mounts(); }));
+  CHECK_FALSE(fs::exists(fixture.path(pod)));
+  CHECK(fixture.run(CsiFixture::unmount_of(pod)).has_mounts());
 }
 
 TEST_CASE("a device is writable again after its last read-only publication [P-CSI-40]",
           "[.][long]") {
-  CsiStage stage;
-  const std::string name = stage.mounts.volume();
+  CsiFixture fixture;
+  const std::string name = fixture.mounts.volume();
   const auto is_read_only = [&name] {
     return output_of("blockdev --getro " + device_of(name)) == "1";
   };
-  auto reader = stage.publication_of(name, CsiStage::device_for("a"));
+  auto reader = fixture.publication_of(name, CsiFixture::device_for("a"));
   reader.mutable_publish()->set_read_only(true);
-  static_cast<void>(mount_in(stage.run(reader)));
-  static_cast<void>(mount_in(stage.run(stage.publication_of(name, CsiStage::device_for("b")))));
+  static_cast<void>(mount_in(fixture.run(reader)));
+  static_cast<void>(
+      mount_in(fixture.run(fixture.publication_of(name, CsiFixture::device_for("b")))));
   CHECK_FALSE(is_read_only());
-  CHECK(stage.run(CsiStage::unmount_of(CsiStage::device_for("b"))).has_mounts());
+  CHECK(fixture.run(CsiFixture::unmount_of(CsiFixture::device_for("b"))).has_mounts());
   CHECK(is_read_only());
-  CHECK(stage.run(CsiStage::unmount_of(CsiStage::device_for("a"))).has_mounts());
+  CHECK(fixture.run(CsiFixture::unmount_of(CsiFixture::device_for("a"))).has_mounts());
   CHECK_FALSE(is_read_only());
 }
 
 TEST_CASE("release-staging unmounts staging paths and keeps pod mounts [P-CLI-11]", "[.][long]") {
-  CsiStage stage;
-  const std::string name = stage.mounts.volume();
-  const auto pod = CsiStage::mount_of("a");
-  static_cast<void>(mount_in(stage.run(stage.staging_of(name))));
-  static_cast<void>(mount_in(stage.run(stage.publication_of(name, pod))));
+  CsiFixture fixture;
+  const std::string name = fixture.mounts.volume();
+  const auto pod = CsiFixture::mount_of("a");
+  static_cast<void>(mount_in(fixture.run(fixture.staging_of(name))));
+  static_cast<void>(mount_in(fixture.run(fixture.publication_of(name, pod))));
   const std::string config = "/run/release.yaml";
-  must("{ cat /etc/topolvm/lvmd.yaml; echo 'csi: {driver-name: " + stage.root.driver +
-       ", kubelet-root: " + stage.root.path + "}'; } >" + config);
+  must("{ cat /etc/topolvm/lvmd.yaml; echo 'csi: {driver-name: " + fixture.root.driver +
+       ", kubelet-root: " + fixture.root.path + "}'; } >" + config);
   const auto release = [&config] { return shell("lvmd csi release-staging --config " + config); };
 
   // A process that serves the driver's socket.
-  const std::string socket = stage.root.path + "/plugins/" + stage.root.driver + "/csi.sock";
+  const std::string socket = fixture.root.path + "/plugins/" + fixture.root.driver + "/csi.sock";
   must("mkdir -p $(dirname " + socket +
        ") && systemd-run -q --unit=driver --socket-property=ListenStream=" + socket + " true");
   const Done refused = release();
   must("systemctl stop driver.socket driver.service; rm -f " + socket);
   CHECK(refused.exit_code == 1);
   CHECK(refused.output.contains("systemctl stop lvmd.service"));
-  CHECK(is_mounted(stage.path(stage.staging)));
+  CHECK(is_mounted(fixture.path(fixture.staging)));
 
   // A process that uses the staging mount.
-  const std::string pid = output_of("cd " + stage.path(stage.staging) +
+  const std::string pid = output_of("cd " + fixture.path(fixture.staging) +
                                     " && { sleep 1000 >/dev/null 2>&1 & echo $!; }");
   const Done busy = release();
   CHECK(busy.exit_code == 1);
@@ -139,20 +140,20 @@ TEST_CASE("release-staging unmounts staging paths and keeps pod mounts [P-CLI-11
 
   // The process of the pod does not count.
   const std::string user =
-      output_of("cd " + stage.path(pod) + " && { sleep 1000 >/dev/null 2>&1 & echo $!; }");
+      output_of("cd " + fixture.path(pod) + " && { sleep 1000 >/dev/null 2>&1 & echo $!; }");
   Done released;
   CHECK(eventually([&] { return (released = release()).exit_code == 0; }));
   INFO(released.output);
   CHECK(released.output.contains("of volume vg_thick/" + name));
-  CHECK_FALSE(is_mounted(stage.path(stage.staging)));
-  CHECK(fs::is_directory(stage.path(stage.staging)));
-  CHECK(is_mounted(stage.path(pod)));
+  CHECK_FALSE(is_mounted(fixture.path(fixture.staging)));
+  CHECK(fs::is_directory(fixture.path(fixture.staging)));
+  CHECK(is_mounted(fixture.path(pod)));
   CHECK(shell("kill -0 " + user).exit_code == 0);
   CHECK(release().exit_code == 0);
 
   // What kubelet asks for next: the same publication again, and both ends.
-  static_cast<void>(mount_in(stage.run(stage.publication_of(name, pod))));
+  static_cast<void>(mount_in(fixture.run(fixture.publication_of(name, pod))));
   must("kill " + user);
-  CHECK(eventually([&] { return stage.run(CsiStage::unmount_of(pod)).has_mounts(); }));
-  CHECK(stage.run(CsiStage::unmount_of(stage.staging)).has_mounts());
+  CHECK(eventually([&] { return fixture.run(CsiFixture::unmount_of(pod)).has_mounts(); }));
+  CHECK(fixture.run(CsiFixture::unmount_of(fixture.staging)).has_mounts());
 }

@@ -12,9 +12,9 @@
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
-#include "tests/system/mount_stage.hpp"
+#include "tests/system/fixture.hpp"
+#include "tests/system/mount_fixture.hpp"
 #include "tests/system/shell.hpp"
-#include "tests/system/stage.hpp"
 
 using namespace lvmd::contract;
 using namespace lvmd::system_tests;
@@ -24,9 +24,9 @@ namespace fs = std::filesystem;
 namespace {}  // namespace
 
 TEST_CASE("a mount outlives lvmd [P-MOUNT-1]", "[system]") {
-  MountStage stage;
-  const std::string name = stage.volume();
-  const auto mount = mounted(stage.client(), request_for(name, "ext4"));
+  MountFixture fixture;
+  const std::string name = fixture.volume();
+  const auto mount = mounted(fixture.client(), request_for(name, "ext4"));
   must("systemctl restart lvmd.service");
   CHECK(host_sees(mount.target(), "FSTYPE") == "ext4");
   Client again{kSocket};
@@ -37,10 +37,10 @@ TEST_CASE("a retry succeeds after the mounter is killed at any step [P-MOUNT-12]
   const std::string step = GENERATE("mounter.begun", "mounter.blank", "mounter.made",
                                     "mounter.folder", "mounter.mounted", "mounter.gone");
   CAPTURE(step);
-  MountStage stage;
-  const std::string name = stage.volume();
+  MountFixture fixture;
+  const std::string name = fixture.volume();
   const bool unmounting = step == "mounter.gone";
-  if (unmounting) static_cast<void>(mounted(stage.client(), request_for(name, "ext4")));
+  if (unmounting) static_cast<void>(mounted(fixture.client(), request_for(name, "ext4")));
   const auto call = [&](Client& client) {
     return unmounting ? client.unmount(unmount_of(at(name))).code
                       : client.mount(request_for(name, "ext4")).code;
@@ -57,15 +57,15 @@ TEST_CASE("a retry succeeds after the mounter is killed at any step [P-MOUNT-12]
   }
   caller.join();
   CHECK(interrupted == Code::kUnavailable);
-  CHECK(call(stage.client()) == Code::kOk);
+  CHECK(call(fixture.client()) == Code::kOk);
   CHECK(host_sees(at(name), "FSTYPE") == (unmounting ? "" : "ext4"));
   CHECK(fs::exists(at(name)) != unmounting);
 }
 
 TEST_CASE("a mounter runs in the host's mount namespace with minimal capabilities [P-MOUNT-1]",
           "[system]") {
-  MountStage stage;
-  const std::string name = stage.volume();
+  MountFixture fixture;
+  const std::string name = fixture.volume();
   Code answer = Code::kUnknown;
   std::jthread caller;
   {
@@ -91,9 +91,9 @@ TEST_CASE("a mounter runs in the host's mount namespace with minimal capabilitie
 }
 
 TEST_CASE("a new job uses an idle mounter process", "[.][long]") {
-  MountStage stage;
-  const std::string name = stage.volume();
-  const std::string other = stage.volume();
+  MountFixture fixture;
+  const std::string name = fixture.volume();
+  const std::string other = fixture.volume();
   const auto waiting = [] {
     // After a short job, such as the mount after mkfs, one of two mounters may be about to exit.
     std::vector<int> pids;
@@ -105,7 +105,7 @@ TEST_CASE("a new job uses an idle mounter process", "[.][long]") {
     REQUIRE(eventually(two_stay, kStepLimit));
     return pids;
   };
-  static_cast<void>(mounted(stage.client(), request_for(name, "ext4")));
+  static_cast<void>(mounted(fixture.client(), request_for(name, "ext4")));
   const std::vector<int> first = waiting();
   for (const int pid : first) CHECK(status_of(pid, "CapBnd") == "00000000012c0006");
   Code answer = Code::kUnknown;
@@ -125,7 +125,7 @@ TEST_CASE("a new job uses an idle mounter process", "[.][long]") {
   // Until lvmd has reaped a process, it can give it a job.
   for (const int pid : killed)
     REQUIRE(eventually([&] { return !std::filesystem::exists(fmt::format("/proc/{}", pid)); }));
-  CHECK(mounted(stage.client(), request_for(name)).name() == name);
+  CHECK(mounted(fixture.client(), request_for(name)).name() == name);
   static_cast<void>(waiting());
   must("systemctl stop lvmd.service");
   CHECK(eventually([] { return pid_of("lvmd-mounter") == 0; }));
@@ -133,14 +133,14 @@ TEST_CASE("a new job uses an idle mounter process", "[.][long]") {
 }
 
 TEST_CASE("a hanging mount delays neither other mounts nor shutdown [P-MOUNT-14]", "[.][long]") {
-  MountStage stage;
-  const std::string stuck = stage.volume();
-  const std::string other = stage.volume();
+  MountFixture fixture;
+  const std::string stuck = fixture.volume();
+  const std::string other = fixture.volume();
   must("mkfs.ext4 -q " + device_of(stuck) + " && dmsetup suspend " + device_of(stuck));
-  CHECK(stage.client().mount(request_for(stuck), std::chrono::seconds{2}).code ==
+  CHECK(fixture.client().mount(request_for(stuck), std::chrono::seconds{2}).code ==
         Code::kDeadlineExceeded);
-  CHECK(mounted(stage.client(), request_for(other, "ext4")).name() == other);
-  CHECK(stage.client().list_mounts().ok());
+  CHECK(mounted(fixture.client(), request_for(other, "ext4")).name() == other);
+  CHECK(fixture.client().list_mounts().ok());
   // It ends without the one that hangs, which goes on when it can.
   must("systemctl stop lvmd.service");
   CHECK(output_of("systemctl show -P Result lvmd.service") == "success");

@@ -8,9 +8,9 @@
 
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
+#include "tests/system/fixture.hpp"
 #include "tests/system/served_group.hpp"
 #include "tests/system/shell.hpp"
-#include "tests/system/stage.hpp"
 
 using namespace lvmd::contract;
 using namespace lvmd::system_tests;
@@ -32,9 +32,9 @@ constexpr const char* kClasses =
 constexpr const char* kData = R"(topolvm_thinpool_data_percent{node="NODE",device_class="pooled"})";
 
 // A group with pool "pool" and volume "kept" in it, of which a MiB is written.
-class PoolStage {
+class PoolFixture {
  public:
-  PoolStage()
+  PoolFixture()
       : served_("vg_pools", 1, kClasses,
                 "lvcreate -q -y --type thin-pool -L 32m --poolmetadatasize 4m -n pool vg_pools && "
                 "lvchange -q --errorwhenfull y vg_pools/pool") {
@@ -159,7 +159,7 @@ TEST_CASE(
     "a pool whose metadata can't be read any more has failed, and works after its repair "
     "[P-POOL-1, P-POOL-3, P-POOL-4]",
     "[.][long]") {
-  PoolStage stage;
+  PoolFixture fixture;
   const BrokenMetadata broken{"error"};
   write_to("kept", 2);
   // The kernel commits the pool's metadata once a second.
@@ -168,85 +168,85 @@ TEST_CASE(
                  kPoolNoticed));
   INFO(pool_status());
   if (pool_status().ends_with("Error"))
-    stage.check_unusable("error", "cannot read the metadata", "lvconvert --repair vg_pools/pool");
+    fixture.check_unusable("error", "cannot read the metadata", "lvconvert --repair vg_pools/pool");
   else
-    stage.check_unusable("failed", "has failed", "lvconvert --repair vg_pools/pool");
+    fixture.check_unusable("failed", "has failed", "lvconvert --repair vg_pools/pool");
   must("lvchange -q -an vg_pools/kept vg_pools/pool");
   must(
       "lvconvert -q -y --repair vg_pools/pool && env -u DM_DISABLE_UDEV lvchange -q -ay "
       "vg_pools/kept");
-  stage.check_usable();
+  fixture.check_usable();
 }
 
 TEST_CASE("a pool whose metadata can't be written needs a check [P-POOL-1, P-POOL-4]",
           "[.][long]") {
-  PoolStage stage;
+  PoolFixture fixture;
   BrokenMetadata broken{"flakey $4 $5 0 600 1 error_writes"};
   write_to("kept", 2);
   CHECK(eventually([] { return pool_status().contains(" ro "); }, kPoolNoticed));
   const std::string remedy =
       R"(--config 'global/thin_check_options=["-q","--clear-needs-check-flag"]')";
-  stage.check_unusable("needs_check", "needs a check", remedy);
+  fixture.check_unusable("needs_check", "needs a check", remedy);
   broken.heal();
   must("lvchange -q -an vg_pools/kept vg_pools/pool");
   must("env -u DM_DISABLE_UDEV lvchange -q -ay " + remedy + " vg_pools/kept");
-  stage.check_usable();
+  fixture.check_usable();
 }
 
 TEST_CASE("a pool with a transaction id mismatch is unavailable until repaired [P-POOL-1]",
           "[.][long]") {
-  PoolStage stage;
+  PoolFixture fixture;
   const std::string before = output_of("dmsetup status vg_pools-pool-tpool | cut -d' ' -f4");
   must(fmt::format("dmsetup message vg_pools-pool-tpool 0 'set_transaction_id {} 90'", before));
-  stage.check_unusable("transaction_id_mismatch",
-                       fmt::format("transaction id 90 in the kernel and {} in LVM's", before),
-                       "vgcfgrestore --force -f FILE vg_pools");
+  fixture.check_unusable("transaction_id_mismatch",
+                         fmt::format("transaction id 90 in the kernel and {} in LVM's", before),
+                         "vgcfgrestore --force -f FILE vg_pools");
   // As the message says, where no archive has it.
   must(
       "vgcfgbackup -q -f /run/vg_pools.text vg_pools && sed -i '/transaction_id = [1-9]/s/= .*/= "
       "90/' /run/vg_pools.text && vgcfgrestore -q -y --force -f /run/vg_pools.text vg_pools");
-  stage.check_usable();
+  fixture.check_usable();
 }
 
 TEST_CASE("a full pool reports no free space, and its volumes can be removed [P-POOL-2]",
           "[.][long]") {
-  PoolStage stage;
+  PoolFixture fixture;
   // Zeros are blocks, too.
-  REQUIRE(stage.client().create(create_request("pooled", "greedy", 64 * kMiB)).ok());
+  REQUIRE(fixture.client().create(create_request("pooled", "greedy", 64 * kMiB)).ok());
   write_to("greedy", 40);
   CHECK(eventually([] { return pool_status().contains("out_of_data_space"); }, kPoolNoticed));
-  CHECK(eventually([] { return PoolStage::state_is("out_of_data_space"); }, kPoolNoticed));
-  const auto free = stage.client().free_bytes("pooled");
+  CHECK(eventually([] { return PoolFixture::state_is("out_of_data_space"); }, kPoolNoticed));
+  const auto free = fixture.client().free_bytes("pooled");
   CHECK(free.ok());
   CHECK(free.response.free_bytes() == 0);
-  CHECK(stage.is_watched());
+  CHECK(fixture.is_watched());
   const auto refused = [](const auto& answer) {
     INFO(answer.message);
     CHECK(answer.code == Code::kResourceExhausted);
     CHECK(answer.reason == "NOT_ENOUGH_SPACE");
     CHECK(answer.says("out of data space"));
   };
-  refused(stage.client().create(create_request("pooled", "more", 8 * kMiB)));
-  refused(stage.client().snapshot(snapshot_request("pooled", "snap", "kept", "ro")));
-  refused(stage.client().resize(resize_request("pooled", "kept", 96 * kMiB)));
-  CHECK(stage.client().remove(remove_request("pooled", "greedy")).ok());
-  stage.check_usable();
+  refused(fixture.client().create(create_request("pooled", "more", 8 * kMiB)));
+  refused(fixture.client().snapshot(snapshot_request("pooled", "snap", "kept", "ro")));
+  refused(fixture.client().resize(resize_request("pooled", "kept", 96 * kMiB)));
+  CHECK(fixture.client().remove(remove_request("pooled", "greedy")).ok());
+  fixture.check_usable();
 }
 
 TEST_CASE("health reports a pool until dmeventd monitors it [P-HEALTH-9]", "[.][long]") {
-  PoolStage stage;
+  PoolFixture fixture;
   const std::string words = "dmeventd does not monitor thin pool vg_pools/pool";
   const std::string unwatched = R"(lvmd_volume_group_unmonitored_pools{volume_group="vg_pools"})";
   CHECK(metric(unwatched) == 0.0);
   // A new observer asks.
   must(fmt::format("lvchange -q --monitor n vg_pools/pool && kill {}",
                    pid_of("lvmd-observer vg_pools")));
-  CHECK(stage.served().says(words, kPoolNoticed));
-  CHECK(stage.served().becomes(Health::kServing, kPoolNoticed));
+  CHECK(fixture.served().says(words, kPoolNoticed));
+  CHECK(fixture.served().becomes(Health::kServing, kPoolNoticed));
   CHECK(metric(unwatched) == 1.0);
   // LVM tells nobody; the next change does.
   must("lvchange -q --monitor y vg_pools/pool");
-  CHECK(stage.client().remove(remove_request("pooled", "kept")).ok());
-  CHECK(stage.served().is_silent_of(words, kPoolNoticed));
+  CHECK(fixture.client().remove(remove_request("pooled", "kept")).ok());
+  CHECK(fixture.served().is_silent_of(words, kPoolNoticed));
   CHECK(metric(unwatched) == 0.0);
 }

@@ -10,9 +10,9 @@
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
-#include "tests/system/mount_stage.hpp"
+#include "tests/system/fixture.hpp"
+#include "tests/system/mount_fixture.hpp"
 #include "tests/system/shell.hpp"
-#include "tests/system/stage.hpp"
 
 using namespace lvmd::contract;
 using namespace lvmd::system_tests;
@@ -55,9 +55,9 @@ TEST_CASE("the usage of a mount is what df shows; an unmounted volume has a size
           "[.][long]") {
   const std::string type = GENERATE("ext4", "xfs", "btrfs");
   CAPTURE(type);
-  MountStage stage;
-  const std::string name = stage.volume();
-  const auto unmounted = usage_of(stage.client(), name);
+  MountFixture fixture;
+  const std::string name = fixture.volume();
+  const auto unmounted = usage_of(fixture.client(), name);
   CHECK(unmounted.volume_bytes() == kVolume);
   CHECK(unmounted.target().empty());
   CHECK(unmounted.fs_type().empty());
@@ -65,10 +65,10 @@ TEST_CASE("the usage of a mount is what df shows; an unmounted volume has a size
   CHECK_FALSE(unmounted.has_inodes());
   CHECK_FALSE(unmounted.read_only());
 
-  const auto mount = mounted(stage.client(), request_for(name, type));
+  const auto mount = mounted(fixture.client(), request_for(name, type));
   const std::string& target = mount.target();
   must("head -c 20M /dev/urandom > " + target + "/file && sync -f " + target);
-  const auto usage = usage_of(stage.client(), name);
+  const auto usage = usage_of(fixture.client(), name);
   CHECK(usage.volume_bytes() == kVolume);
   CHECK(usage.target() == target);
   CHECK(usage.fs_type() == type);
@@ -85,68 +85,68 @@ TEST_CASE("the usage of a mount is what df shows; an unmounted volume has a size
   }
   CHECK(usage.errors().empty());
 
-  REQUIRE(stage.client().unmount(unmount_of(target)).ok());
-  CHECK(usage_of(stage.client(), name).target().empty());
+  REQUIRE(fixture.client().unmount(unmount_of(target)).ok());
+  CHECK(usage_of(fixture.client(), name).target().empty());
 }
 
 TEST_CASE("GetUsage uses the given mount, or else the first one [P-MOUNT-18]", "[.][long]") {
-  MountStage stage;
-  const std::string name = stage.volume();
-  const auto mount = mounted(stage.client(), request_for(name, "ext4"));
+  MountFixture fixture;
+  const std::string name = fixture.volume();
+  const auto mount = mounted(fixture.client(), request_for(name, "ext4"));
   auto bound = request_for(name);
   bound.set_target(at("0-bound"));
   bound.set_bind_from(mount.target());
   bound.set_read_only(true);
-  static_cast<void>(mounted(stage.client(), bound));
-  const auto first = usage_of(stage.client(), name);
+  static_cast<void>(mounted(fixture.client(), bound));
+  const auto first = usage_of(fixture.client(), name);
   CHECK(first.target() == at("0-bound"));
   CHECK(first.read_only());
-  const auto given = usage_of(stage.client(), name, mount.target());
+  const auto given = usage_of(fixture.client(), name, mount.target());
   CHECK(given.target() == mount.target());
   CHECK_FALSE(given.read_only());
 
-  const std::string other = stage.volume();
-  const auto elsewhere = stage.client().usage(request_of(other, mount.target()));
+  const std::string other = fixture.volume();
+  const auto elsewhere = fixture.client().usage(request_of(other, mount.target()));
   CHECK(elsewhere.code == Code::kFailedPrecondition);
   CHECK(elsewhere.reason == "NOT_MOUNTED");
   CHECK(elsewhere.metadata.at("target") == mount.target());
-  const std::string frozen = stage.snapshot(name, "ro");
-  CHECK(usage_of(stage.client(), frozen).read_only());
+  const std::string frozen = fixture.snapshot(name, "ro");
+  CHECK(usage_of(fixture.client(), frozen).read_only());
 }
 
 TEST_CASE("errors of the file system that the kernel has recorded are returned [P-MOUNT-19]",
           "[.][long]") {
-  MountStage stage;
-  const std::string name = stage.volume();
+  MountFixture fixture;
+  const std::string name = fixture.volume();
   SECTION("ext4 counts them") {
-    static_cast<void>(mounted(stage.client(), request_for(name, "ext4")));
+    static_cast<void>(mounted(fixture.client(), request_for(name, "ext4")));
     must("echo provoked > /sys/fs/ext4/$(basename $(readlink -f " + device_of(name) +
          "))/trigger_fs_error");
-    CHECK(has_error(usage_of(stage.client(), name), "errors_count"));
+    CHECK(has_error(usage_of(fixture.client(), name), "errors_count"));
     // The count is on the disk.
-    REQUIRE(stage.client().unmount(unmount_of(at(name))).ok());
-    static_cast<void>(mounted(stage.client(), request_for(name)));
-    CHECK(has_error(usage_of(stage.client(), name), "errors_count"));
+    REQUIRE(fixture.client().unmount(unmount_of(at(name))).ok());
+    static_cast<void>(mounted(fixture.client(), request_for(name)));
+    CHECK(has_error(usage_of(fixture.client(), name), "errors_count"));
     // The kernel grows no file system with errors.
-    REQUIRE(stage.client().resize(resize_request("thin", name, 480 * kMiB)).ok());
+    REQUIRE(fixture.client().resize(resize_request("thin", name, 480 * kMiB)).ok());
     v1::GrowFileSystemRequest growth;
     growth.set_device_class("thin");
     growth.set_name(name);
-    CHECK(stage.client().grow_file_system(growth).reason == "GROW_REFUSED");
+    CHECK(fixture.client().grow_file_system(growth).reason == "GROW_REFUSED");
   }
   SECTION("btrfs counts what it could not read") {
-    const auto mount = mounted(stage.client(), request_for(name, "btrfs"));
+    const auto mount = mounted(fixture.client(), request_for(name, "btrfs"));
     must("yes lvmd-marker | head -c 1M > " + mount.target() + "/file && sync -f " + mount.target());
     must("offset=$(grep -obUa -m1 lvmd-marker " + device_of(name) +
          " | head -1 | cut -d: -f1) && printf damage | dd of=" + device_of(name) +
          " bs=1 seek=$offset conv=notrunc,fsync status=none && echo 3 > /proc/sys/vm/drop_caches");
     CHECK(shell("cat " + mount.target() + "/file > /dev/null").exit_code != 0);
-    CHECK(has_error(usage_of(stage.client(), name), "corruption_errs"));
+    CHECK(has_error(usage_of(fixture.client(), name), "corruption_errs"));
   }
   SECTION("an xfs is shut down") {
-    const auto mount = mounted(stage.client(), request_for(name, "xfs"));
+    const auto mount = mounted(fixture.client(), request_for(name, "xfs"));
     must("xfs_io -x -c shutdown " + mount.target());
-    const auto usage = usage_of(stage.client(), name);
+    const auto usage = usage_of(fixture.client(), name);
     CHECK(has_error(usage, "shutdown"));
     CHECK(usage.fs_type() == "xfs");
   }
@@ -154,11 +154,11 @@ TEST_CASE("errors of the file system that the kernel has recorded are returned [
 
 TEST_CASE("a hanging GetUsage delays only calls for its volume [P-MOUNT-14, P-MOUNT-18]",
           "[.][long]") {
-  MountStage stage;
-  const std::string stuck = stage.volume();
-  const std::string other = stage.volume();
-  static_cast<void>(mounted(stage.client(), request_for(stuck, "ext4")));
-  static_cast<void>(mounted(stage.client(), request_for(other, "ext4")));
+  MountFixture fixture;
+  const std::string stuck = fixture.volume();
+  const std::string other = fixture.volume();
+  static_cast<void>(mounted(fixture.client(), request_for(stuck, "ext4")));
+  static_cast<void>(mounted(fixture.client(), request_for(other, "ext4")));
   Code answer = Code::kUnknown;
   std::jthread caller;
   int pid = 0;
@@ -171,8 +171,8 @@ TEST_CASE("a hanging GetUsage delays only calls for its volume [P-MOUNT-14, P-MO
     pid = mounter_at("mounter.usage");
     REQUIRE(::kill(pid, SIGSTOP) == 0);
   }
-  CHECK(usage_of(stage.client(), other).target() == at(other));
-  const auto second = stage.client().usage(request_of(stuck), kStepLimit);
+  CHECK(usage_of(fixture.client(), other).target() == at(other));
+  const auto second = fixture.client().usage(request_of(stuck), kStepLimit);
   CHECK(second.code == Code::kAborted);
   CHECK(second.reason == "MOUNT_UNDER_WAY");
   CHECK(::kill(pid, SIGCONT) == 0);

@@ -17,13 +17,13 @@ from tools.testbed.kube import KubeError
 from tools.testbed.progress import Progress
 from tools.testbed.vm_session import install_tree
 
-from . import csi_report, csi_stage
+from . import csi_report, csi_fixture
 from .api_connection import CLAIMS, PODS
 from .bench_vm import TREE
 from .claim_sightings import BOUND, CLAIM, GONE, LOGICAL_VOLUME, POD, RUNNING, VOLUME
 from .claim_watch import ClaimWatch
 from .csi_report import Taken
-from .csi_stage import OURS, PEER, CsiStage, Driver
+from .csi_fixture import OURS, PEER, CsiFixture, Driver
 from .options import Options
 from .report import table
 from .run import Run
@@ -46,16 +46,16 @@ def run(progress: Progress, output: Path, options: Options) -> int:
     install_tree(progress, TREE)
     stored: dict[str, Any] = {}
     try:
-        with csi_stage.running() as stage:
-            bench = _Bench(stage, options.pods, progress)
+        with csi_fixture.running() as fixture:
+            bench = _Bench(fixture, options.pods, progress)
             for number, driver in enumerate(_TURNS):
                 with progress.step(f"{driver.label} becomes the driver"):
-                    stage.become(driver)
+                    fixture.become(driver)
                 bench.turn(driver, number // 2)
                 if number % 2 == 1:
                     # Written after each pair of turns, because a later one may fail.
                     stored = {**csi_report.content(bench.taken[OURS], bench.taken[PEER]),
-                              "run": told.told(stage.machine)}
+                              "run": told.told(fixture.machine)}
                     (output / "csi.json").write_text(json.dumps(stored, indent=2) + "\n",
                                                      encoding="utf-8")
     except (BenchError, KubeError, GoToolsError, vm.AgentError, vm.BuildError, vm.QemuError,
@@ -69,9 +69,9 @@ class _Bench:
     """`taken` has the measurements of each driver. `pods` is the number of pods of a driver in both
     turns together."""
 
-    def __init__(self, stage: CsiStage, pods: int, progress: Progress) -> None:
+    def __init__(self, fixture: CsiFixture, pods: int, progress: Progress) -> None:
         self.taken = {driver: Taken() for driver in (OURS, PEER)}
-        self._stage = stage
+        self._fixture = fixture
         self._pods = pods
         self._progress = progress
 
@@ -89,7 +89,7 @@ class _Bench:
             with self._progress.step(f"{label}: {self._at_once} claims at once"):
                 self._bind_at_once(taken, f"claim-{turn}", self._at_once)
         with self._progress.step(f"{label}: memory"):
-            taken.memory.append(self._stage.memory(driver))
+            taken.memory.append(self._fixture.memory(driver))
         if driver is OURS and last:
             with self._progress.step(f"{label}: idle"):
                 self._idle(taken)
@@ -101,7 +101,7 @@ class _Bench:
     def _run_pods(self, taken: Taken, prefix: str, count: int) -> None:
         """Runs one pod after the other, each with its own claim. The first pod is not measured,
         because the provisioner may have just started."""
-        with self._stage.watch() as watch:
+        with self._fixture.watch() as watch:
             self._run_pod(watch, f"{prefix}-first")
             for number in range(count):
                 taken.claims.append(self._run_pod(watch, f"{prefix}-{number}"))
@@ -109,14 +109,14 @@ class _Bench:
 
     def _run_encrypted_pods(self, taken: Taken, name: str, count: int) -> None:
         for each in objects.storage_class(name, {"device-class": "thick"}, "passphrase"):
-            self._stage.plane.kubectl("apply", "--filename=-", input=json.dumps(each))
-        with self._stage.watch() as watch:
+            self._fixture.plane.kubectl("apply", "--filename=-", input=json.dumps(each))
+        with self._fixture.watch() as watch:
             taken.encrypted += [self._run_pod(watch, f"{name}-{number}", name)
                                 for number in range(count)]
 
     def _run_pod(self, watch: ClaimWatch, name: str, storage_class: str = THICK) -> float:
         """The milliseconds until the pod runs. Claim and pod are removed."""
-        with self._stage.api() as api:
+        with self._fixture.api() as api:
             begin = time.monotonic()
             volume = f"pvc-{api.create(CLAIMS, objects.claim(name, storage_class, _SIZE))}"
             api.create(PODS, objects.pod(name, "sleep infinity", {objects.PATH: name}))
@@ -129,7 +129,7 @@ class _Bench:
 
     def _bind_at_once(self, taken: Taken, prefix: str, count: int) -> None:
         names = [f"{prefix}-{number}" for number in range(count)]
-        with self._stage.watch() as watch, self._stage.api() as api:
+        with self._fixture.watch() as watch, self._fixture.api() as api:
             begin = time.monotonic()
             uids = [api.create(CLAIMS, objects.claim(name, AT_ONCE, _SIZE)) for name in names]
             bound = max(watch.wait(CLAIM, names, BOUND, self._tell("bound"))) - begin
@@ -147,6 +147,6 @@ class _Bench:
     def _idle(self, taken: Taken) -> None:
         seconds = _IDLE_SECONDS if self._at_once == _AT_ONCE else _SHORT_IDLE_SECONDS
         time.sleep(_SETTLE_SECONDS)
-        begin = self._stage.audited_bytes()
+        begin = self._fixture.audited_bytes()
         time.sleep(seconds)
-        taken.idle = (seconds, self._stage.requests_since(begin))
+        taken.idle = (seconds, self._fixture.requests_since(begin))

@@ -8,7 +8,7 @@ from statistics import median
 from typing import Any
 
 from .report import figure_rows, megabytes
-from .stage import Memory
+from .fixture import Memory
 
 Stored = Mapping[str, Any]
 

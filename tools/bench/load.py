@@ -12,7 +12,7 @@ from tools.testbed.errors import DevError
 from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
 
-from . import idle, load_report, programs, stage
+from . import idle, load_report, programs, fixture
 from .bench_vm import bench_vm
 from .options import Options
 from .report import table
@@ -58,24 +58,24 @@ def run(progress: Progress, output: Path, options: Options) -> int:
 def _measure(machine: Machine, progress: Progress) -> Iterator[dict[str, Any]]:
     """The figures, in the order of their dependencies."""
     with progress.step("making the volume group"):
-        stage.make_group(machine)
+        fixture.make_group(machine)
     with progress.step(f"idle for {_IDLE_SECONDS} s with {_IDLE_VOLUMES} volumes"):
         yield {load_report.IDLE: _idle(machine)}
-    with stage.running(machine, stage.OURS):
+    with fixture.running(machine, fixture.OURS):
         with progress.step(f"{_SERIES} volumes, one after the other"):
-            programs.create_volumes(machine, stage.OURS.socket, _SERIES)
+            programs.create_volumes(machine, fixture.OURS.socket, _SERIES)
         yield _memory(machine, progress)
 
 
 def _idle(machine: Machine) -> dict[str, Any]:
-    missing = _IDLE_VOLUMES - stage.count_volumes(machine)
+    missing = _IDLE_VOLUMES - fixture.count_volumes(machine)
     # In a run of lvmd before the idle one: up to five minutes after changes, the observer asks LVM
     # once whether dmeventd monitors the pools [P-HEALTH-9].
-    with stage.running(machine, stage.OURS):
-        programs.create_volumes(machine, stage.OURS.socket, missing)
-    volumes = stage.count_volumes(machine)
-    with stage.running(machine, stage.OURS_WITH_CSI):
-        machine.run(_RECONCILER.format(socket=stage.OURS.socket), check=True)
+    with fixture.running(machine, fixture.OURS):
+        programs.create_volumes(machine, fixture.OURS.socket, missing)
+    volumes = fixture.count_volumes(machine)
+    with fixture.running(machine, fixture.OURS_WITH_CSI):
+        machine.run(_RECONCILER.format(socket=fixture.OURS.socket), check=True)
         seen = idle.watch(machine, _IDLE_SECONDS)
         machine.run("systemctl stop bench-reconciler", check=True)
     _remove_series(machine)
@@ -83,13 +83,13 @@ def _idle(machine: Machine) -> dict[str, Any]:
 
 
 def _memory(machine: Machine, progress: Progress) -> dict[str, Any]:
-    volumes = stage.count_volumes(machine)
-    samples = [stage.memory(machine, stage.OURS)]
+    volumes = fixture.count_volumes(machine)
+    samples = [fixture.memory(machine, fixture.OURS)]
     for part in range(1, _PARTS + 1):
         with progress.step(f"memory after {part * _CALLS} calls, {volumes} volumes"):
-            programs.bench_client(machine, stage.OURS.socket, lambda text: None, reads=_READS,
+            programs.bench_client(machine, fixture.OURS.socket, lambda text: None, reads=_READS,
                                   changes=_CHANGES)
-            samples.append(stage.memory(machine, stage.OURS))
+            samples.append(fixture.memory(machine, fixture.OURS))
     return load_report.memory(volumes, _CALLS, samples)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from .report import megabytes
-from .stage import Memory
+from .fixture import Memory
 
 CALLS = "memory after 10,000 calls"
 IDLE = "idle"

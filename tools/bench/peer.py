@@ -12,12 +12,12 @@ from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
 from tools.testbed.vm_session import go_program
 
-from . import programs, report, stage
+from . import programs, report, fixture
 from .bench_vm import bench_vm
 from .options import Options
 from .run import Run
 from .samples import BenchError, Samples, joined, p50
-from .stage import OURS, PEER, Daemon
+from .fixture import OURS, PEER, Daemon
 
 # Each is measured early and late, so that a change of the host's speed favours neither.
 _ORDER = (PEER, OURS, OURS, PEER)
@@ -47,7 +47,7 @@ def measure(machine: Machine, options: Options, progress: Progress, output: Path
     for size in sorted(options.volumes):
         told = Run(f"./dev bench peer {replace(options, volumes=(size,)).words()}")
         with progress.step(f"making a volume group with {size} volumes"):
-            volumes = stage.group_of(machine, size, options.activate)
+            volumes = fixture.group_of(machine, size, options.activate)
         taken = _round(machine, options.calls, volumes, progress)
         # Written after each round, because a later one takes long and may fail.
         stored = {"run": told.told(machine), **report.peer_report([taken])}
@@ -61,7 +61,7 @@ def measure(machine: Machine, options: Options, progress: Progress, output: Path
 def _lvmctl_list(machine: Machine, call_ms: float) -> str:
     """Compares `lvmctl list` with the start of the program and a call that lists the same
     volumes."""
-    with stage.running(machine, OURS):
+    with fixture.running(machine, OURS):
         times = programs.lvmctl(machine, "--version", "list")
     start, listing = p50(times, "--version"), p50(times, "list")
     return (f"lvmctl list: {listing:.0f} ms, which is {listing / (start + call_ms):.2f} times lvmctl "
@@ -88,15 +88,15 @@ def _round(machine: Machine, calls: int, volumes: int, progress: Progress) -> re
         def tell(text: str, label: str = label) -> None:
             progress(f"{label}: {text}")
 
-        with progress.step(label), stage.running(machine, who):
+        with progress.step(label), fixture.running(machine, who):
             if who == OURS:
                 # Its reads are so short that all of them would compete with its start.
                 programs.bench_client(machine, who.socket, lambda text: None, reads=reads)
             times[who].append(
                 programs.bench_client(machine, who.socket, tell, reads=reads, changes=changes))
             # Measured after the calls, because memory use grows with work.
-            memory[who] = max(memory[who], stage.memory(machine, who).pss_kb)
-        left = stage.count_volumes(machine)
+            memory[who] = max(memory[who], fixture.memory(machine, who).pss_kb)
+        left = fixture.count_volumes(machine)
         if left != volumes:
             raise BenchError(f"{label} left {left} volumes of {volumes}: later times would be of "
                              "another group")

@@ -3,7 +3,7 @@
 import unittest
 
 from . import csi_report, judgement, load_report, reconcile_report, report, transfer_report
-from .stage import Memory
+from .fixture import Memory
 
 RUN = {"commit": "0123abcd"}
 

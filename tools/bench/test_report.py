@@ -2,7 +2,7 @@
 
 from . import csi_report, load_report, reconcile_report, report, transfer_report
 from .samples import middle
-from .stage import Memory
+from .fixture import Memory
 from .test_judgement import csi_json, reconcile_json, transfer_json
 
 

@@ -12,14 +12,14 @@ from tools.testbed.grpc_call import CallError
 from tools.testbed.progress import Progress
 from tools.testbed.vm import CommandFailed, Machine
 
-from . import stage, transfer_report
+from . import fixture, transfer_report
 from .bench_vm import bench_vm
 from .options import Options
 from .report import table
 from .run import Run
 from .samples import BenchError
 from .transfer_report import AGAIN, BACKUP, OURS, PLAIN, RESTORE, STEPS
-from .transfer_stage import PlainRestic, Transfers, TransferStage
+from .transfer_fixture import PlainRestic, Transfers, TransferFixture
 
 
 def run(progress: Progress, output: Path, options: Options) -> int:
@@ -40,18 +40,18 @@ def run(progress: Progress, output: Path, options: Options) -> int:
 
 def _measure(machine: Machine, options: Options, progress: Progress) -> Iterator[dict[str, Any]]:
     with progress.step("making the volume group and the disk of the repositories"):
-        there = TransferStage(machine)
-    with stage.running(machine, stage.OURS_TRANSFERRING):
-        before = stage.memory(machine, stage.OURS_TRANSFERRING)
+        there = TransferFixture(machine)
+    with fixture.running(machine, fixture.OURS_TRANSFERRING):
+        before = fixture.memory(machine, fixture.OURS_TRANSFERRING)
         size = options.megabytes * 1_000_000
         for kind, files in ((transfer_report.MANY, options.megabytes * 10),
                             (transfer_report.ONE, 1)):
             yield {kind: _of_kind(there, size, files, options.turns, progress)}
         yield {transfer_report.MEMORY: transfer_report.memory(
-            before, stage.memory(machine, stage.OURS_TRANSFERRING))}
+            before, fixture.memory(machine, fixture.OURS_TRANSFERRING))}
 
 
-def _of_kind(there: TransferStage, size: int, files: int, turns: int,
+def _of_kind(there: TransferFixture, size: int, files: int, turns: int,
              progress: Progress) -> dict[str, Any]:
     seconds: dict[str, dict[str, list[float]]] = {
         step: {OURS: [], PLAIN: []} for step in STEPS}

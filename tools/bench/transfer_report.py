@@ -7,7 +7,7 @@ from statistics import median
 from typing import Any
 
 from .report import megabytes
-from .stage import Memory
+from .fixture import Memory
 
 
 def name(size: int, files: int) -> str:

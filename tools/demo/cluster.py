@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from tools.testbed.cluster import installation, stage
+from tools.testbed.cluster import installation, fixture
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.vm.cluster import IMAGE
 
@@ -82,7 +82,7 @@ _FROM_CLAIM = f"  dataSource: {{kind: PersistentVolumeClaim, name: {_CLAIM}}}\n"
 class Story:
     """Prints each command and its output. Raises KubeError if one fails."""
 
-    def __init__(self, bed: stage.Stage) -> None:
+    def __init__(self, bed: fixture.Fixture) -> None:
         self._bed = bed
         self._volume = ""
 
@@ -98,7 +98,7 @@ class Story:
     def _show_cluster(self) -> None:
         _say("A cluster: one node with kubelet, and lvmd as its CSI driver. No pod is privileged")
         self._kubectl("get", "nodes,csidrivers,csinodes,storageclasses")
-        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv", stage.VOLUME_GROUP)
+        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv", fixture.VOLUME_GROUP)
 
     def _make_claim(self) -> None:
         _say("A claim, and a pod that uses it")
@@ -107,7 +107,7 @@ class Story:
         self._kubectl("get", "persistentvolumeclaims,persistentvolumes")
         self._volume = Claim(self._bed.plane, _CLAIM).volume_name
         self._kubectl("get", "logicalvolumes.topolvm.io")
-        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv", stage.VOLUME_GROUP)
+        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv", fixture.VOLUME_GROUP)
 
     def _write(self) -> None:
         _say("The pod writes a file")
@@ -135,7 +135,7 @@ class Story:
                      _pod(_READER, (_RESTORED, _CLONE)))
         self._wait_for(f"pod/{_READER}", "condition=Ready")
         self._in_pod(_READER, f"head /{_RESTORED}/file /{_CLONE}/file")
-        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv,origin", stage.VOLUME_GROUP)
+        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv,origin", fixture.VOLUME_GROUP)
 
     def _encrypt(self) -> None:
         _say("An encrypted claim whose pod may write 1 MiB a second")
@@ -146,7 +146,7 @@ class Story:
         self._in_pod(_ENCRYPTED,
                      f"(time dd if=/dev/zero of=/{_ENCRYPTED}/file bs=256k count=20 oflag=direct) 2>&1")
         self._on_node("lsblk", "--output=TYPE,SIZE",
-                      f"/dev/{stage.VOLUME_GROUP}/{Claim(self._bed.plane, _ENCRYPTED).handle()}")
+                      f"/dev/{fixture.VOLUME_GROUP}/{Claim(self._bed.plane, _ENCRYPTED).handle()}")
 
     def _remove(self) -> None:
         _say("All of it is deleted, and nothing is left on the node")
@@ -155,7 +155,7 @@ class Story:
         self._kubectl("delete", "persistentvolumeclaim", *_ALL_CLAIMS)
         _until("the volumes are removed", lambda: not self._left())
         self._kubectl("get", "persistentvolumes,logicalvolumes.topolvm.io")
-        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv", stage.VOLUME_GROUP)
+        self._on_node("lvs", "-o", "lv_name,lv_size,pool_lv", fixture.VOLUME_GROUP)
         _say("The states of the first volume (status.csiStatus), in order")
         print(" → ".join(self._bed.states.of(self._volume)), flush=True)
 
@@ -206,7 +206,7 @@ def _until(what: str, attempt: Callable[[], bool]) -> None:
 
 
 def main() -> int:
-    bed = stage.shared()
+    bed = fixture.shared()
     begin = time.monotonic()
     try:
         Story(bed).tell()

@@ -20,7 +20,7 @@ from tools.testbed.vm import AgentError, CommandFailed, Machine, QemuError, hard
 from tools.testbed.vm_session import installed_vm, select_host, snapshot
 
 from . import run as torture
-from .stage import CLIENT
+from .fixture import CLIENT
 
 _MINUTES = 10.0
 _CLIENT_TARGET = "tests/torture/torture-client"

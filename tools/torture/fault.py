@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from abc import ABC, abstractmethod
 
-from .stage import Stage
+from .fixture import Fixture
 
 
 class Fault(ABC):
@@ -34,8 +34,8 @@ class Fault(ABC):
     off: str = ""
     """The reason why the kind runs only on request; "" if it runs by default."""
 
-    def __init__(self, stage: Stage, chance: random.Random) -> None:
-        self.stage = stage
+    def __init__(self, fixture: Fixture, chance: random.Random) -> None:
+        self.fixture = fixture
         self.random = chance
 
     def prepare(self) -> None:

@@ -19,10 +19,10 @@ class Suspend(Fault):
     hold = (2.0, 5.0)
 
     def inject(self) -> None:
-        self.stage.shell(f"dmsetup suspend --noflush --nolockfs {_PV}")
+        self.fixture.shell(f"dmsetup suspend --noflush --nolockfs {_PV}")
 
     def heal(self) -> None:
-        self.stage.shell(f"dmsetup resume {_PV}")
+        self.fixture.shell(f"dmsetup resume {_PV}")
 
 
 class Hang(Suspend):
@@ -39,16 +39,16 @@ class _BadTable(Fault):
     hold = (2.0, 6.0)
 
     def inject(self) -> None:
-        self.stage.swap(_PV, self.table)
+        self.fixture.swap(_PV, self.table)
 
     def heal(self) -> None:
-        self.stage.swap(_PV, linear_table(_PV))
+        self.fixture.swap(_PV, linear_table(_PV))
         self.restore_missing()
 
     def restore_missing(self) -> None:
         """The administrator's repair of a PV that LVM has marked as missing and that volumes use.
         LVM itself removes the mark of other PVs."""
-        self.stage.try_shell(f"vgs --noheadings -o pv_missing {FAULTY_GROUP} | grep -q missing && "
+        self.fixture.try_shell(f"vgs --noheadings -o pv_missing {FAULTY_GROUP} | grep -q missing && "
                              f"vgextend -q --restoremissing {FAULTY_GROUP} /dev/mapper/{_PV}")
 
 
@@ -70,12 +70,12 @@ class PvAway(_BadTable):
     table = ""
 
     def inject(self) -> None:
-        self._slot = self.stage.shell(f"disk=$(readlink -e {_DISK}) && basename $(dirname $(realpath "
+        self._slot = self.fixture.shell(f"disk=$(readlink -e {_DISK}) && basename $(dirname $(realpath "
                                       "/sys/block/${disk#/dev/}/device))")
-        self.stage.shell(f"echo 1 >/sys/bus/pci/devices/{self._slot}/remove", timeout=60)
+        self.fixture.shell(f"echo 1 >/sys/bus/pci/devices/{self._slot}/remove", timeout=60)
 
     def heal(self) -> None:
-        self.stage.shell("echo 1 >/sys/bus/pci/rescan; udevadm settle; for _ in $(seq 50); do "
+        self.fixture.shell("echo 1 >/sys/bus/pci/rescan; udevadm settle; for _ in $(seq 50); do "
                          f"test -b {_DISK} && exit 0; sleep 0.1; done; exit 1")
         super().heal()
 
@@ -87,10 +87,10 @@ class GroupFull(Fault):
     hold = (2.0, 5.0)
 
     def inject(self) -> None:
-        self.stage.shell(f"lvcreate -q -y -Wn -Zn -l 100%FREE -n {_FILLER} {FAULTY_GROUP}")
+        self.fixture.shell(f"lvcreate -q -y -Wn -Zn -l 100%FREE -n {_FILLER} {FAULTY_GROUP}")
 
     def heal(self) -> None:
-        self.stage.shell(f"lvremove -q -f {FAULTY_GROUP}/{_FILLER}")
+        self.fixture.shell(f"lvremove -q -f {FAULTY_GROUP}/{_FILLER}")
 
 
 class PoolFull(Fault):
@@ -102,7 +102,7 @@ class PoolFull(Fault):
 
     def inject(self) -> None:
         # The last chunks are written one at a time. The write ends when the pool queues them.
-        self.stage.try_shell(
+        self.fixture.try_shell(
             f"lvcreate -q -y -V 1G -T {FAULTY_GROUP}/{POOL} -n {_FILLER}\n"
             f"used=$(lvs --noheadings -o data_percent {FAULTY_GROUP}/{POOL} | tr -d ' ')\n"
             f"left=$(awk -v used=$used 'BEGIN {{ print int(256 * (100 - used) / 100) }}')\n"
@@ -113,7 +113,7 @@ class PoolFull(Fault):
     def heal(self) -> None:
         # A larger pool completes the requests that wait for space, so that the filler can be
         # closed.
-        self.stage.try_shell(
+        self.fixture.try_shell(
             f"pkill -x dd; for _ in $(seq 50); do lvremove -q -f {FAULTY_GROUP}/{_FILLER} && "
             "exit 0; sleep 0.5; done", timeout=180)
 
@@ -135,11 +135,11 @@ class MetadataFull(Fault):
                 for _ in range(count):
                     number += 1
                     tags.append(f"--addtag {_FILLER}-{number:06}".ljust(size + 9, "x"))
-                if self.stage.machine.run(f"vgchange -q {' '.join(tags)} {FAULTY_GROUP}").exit_code:
+                if self.fixture.machine.run(f"vgchange -q {' '.join(tags)} {FAULTY_GROUP}").exit_code:
                     break
 
     def heal(self) -> None:
-        self.stage.shell(
+        self.fixture.shell(
             f"for _ in $(seq 20); do vgs --noheadings -o vg_tags {FAULTY_GROUP} | tr -d ' ' | "
             "tr ',' '\\n' | sed '/./s/^/--deltag /' | xargs -r -n 80 sh -c 'vgchange -q \"$@\" "
             f"{FAULTY_GROUP}' x; vgs --noheadings -o vg_tags {FAULTY_GROUP} | grep -q {_FILLER} || "

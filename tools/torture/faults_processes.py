@@ -18,12 +18,12 @@ class _ToProcess(Fault):
 
     def pick(self) -> list[int]:
         """The process, or one of several; None while it is being restarted."""
-        pids = [pid for prefix in _PLACES[self.process] for pid in self.stage.pids(prefix)]
+        pids = [pid for prefix in _PLACES[self.process] for pid in self.fixture.pids(prefix)]
         return [self.random.choice(pids)] if pids else []
 
     def signal(self, name: str, pids: list[int]) -> None:
         if pids:
-            self.stage.try_shell(f"kill -{name} {' '.join(map(str, pids))}")
+            self.fixture.try_shell(f"kill -{name} {' '.join(map(str, pids))}")
 
 
 class _Kill(_ToProcess):
@@ -55,7 +55,7 @@ class Freeze(_Stop):
         self.process = self.random.choice(list(_PLACES))
         super().inject()
         for pid in self.stopped:
-            self.stage.try_shell(f"while test $SECONDS -lt 40 -a -d /proc/{pid}; do sleep 0.5; done")
+            self.fixture.try_shell(f"while test $SECONDS -lt 40 -a -d /proc/{pid}; do sleep 0.5; done")
 
 
 def _of_each(kind: type[_ToProcess], verb: str, how: str) -> list[type[Fault]]:
@@ -71,7 +71,7 @@ class KillAll(_ToProcess):
 
     def inject(self) -> None:
         self.signal("KILL", [pid for prefixes in _PLACES.values() for prefix in prefixes
-                             for pid in self.stage.pids(prefix)])
+                             for pid in self.fixture.pids(prefix)])
 
 
 class KillMounter(Fault):
@@ -81,7 +81,7 @@ class KillMounter(Fault):
     times = 3
 
     def inject(self) -> None:
-        self.stage.try_shell(
+        self.fixture.try_shell(
             "while test $SECONDS -lt 20; do pgrep -x lvmd-mounter && "
             f"sleep {self.random.random():.2f} && pkill -KILL -x lvmd-mounter && break; "
             "sleep 1; done")
@@ -99,12 +99,12 @@ exec /usr/sbin/thin_check "$@"
 """
 
     def prepare(self) -> None:
-        self.stage.machine.write_file("/usr/local/bin/slow-check", self._CHECK, 0o755)
-        self.stage.shell("rm -rf /run/torture-check; echo 'global { thin_check_executable = "
+        self.fixture.machine.write_file("/usr/local/bin/slow-check", self._CHECK, 0o755)
+        self.fixture.shell("rm -rf /run/torture-check; echo 'global { thin_check_executable = "
                          "\"/usr/local/bin/slow-check\" }' >/etc/lvm/lvmlocal.conf")
 
     def inject(self) -> None:
-        self.stage.shell("until test -d /run/torture-check; do sleep 0.1; done; "
+        self.fixture.shell("until test -d /run/torture-check; do sleep 0.1; done; "
                          ": >/etc/lvm/lvmlocal.conf; systemctl kill -s KILL lvmd.service || true")
 
 
@@ -124,7 +124,7 @@ class KillStorm(_ToProcess):
         for _ in range(8):
             self.process = self.random.choice(list(_PLACES))
             self.signal("KILL", self.pick())
-            self.stage.shell(f"sleep {self.random.uniform(0.1, 1.0):.2f}")
+            self.fixture.shell(f"sleep {self.random.uniform(0.1, 1.0):.2f}")
 
 
 class Restart(Fault):
@@ -133,7 +133,7 @@ class Restart(Fault):
     times = 8
 
     def inject(self) -> None:
-        self.stage.shell("systemctl restart lvmd.service", timeout=120)
+        self.fixture.shell("systemctl restart lvmd.service", timeout=120)
 
 
 class Reload(Fault):
@@ -159,8 +159,8 @@ class Reload(Fault):
         self._apply(CONFIG)
 
     def _apply(self, text: str) -> None:
-        self.stage.write_config(text)
-        self.stage.shell("systemctl reload lvmd.service", timeout=120)
+        self.fixture.write_config(text)
+        self.fixture.shell("systemctl reload lvmd.service", timeout=120)
 
 
 class PowerCut(Fault):
@@ -171,7 +171,7 @@ class PowerCut(Fault):
     early = True
 
     def inject(self) -> None:
-        self.stage.cut_power()
+        self.fixture.cut_power()
 
     @property
     def ends_client(self) -> bool:

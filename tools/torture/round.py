@@ -17,7 +17,7 @@ from .health import Injection, judge
 from .layout import EXTENT
 from .model import Finding, Model, content_findings
 from .plan import Planner
-from .stage import Stage
+from .fixture import Fixture
 from .tally import Tally
 from .tenancy import Tenancy
 
@@ -37,11 +37,11 @@ _BETWEEN_LOOKS_SECONDS = 2
 class Round:
     _tenancy: Tenancy
 
-    def __init__(self, stage: Stage, model: Model, planner: Planner, tally: Tally,
+    def __init__(self, fixture: Fixture, model: Model, planner: Planner, tally: Tally,
                  directory: Path) -> None:
         """Writes a file into `directory` for each round with findings."""
         self._directory = directory
-        self._stage = stage
+        self._fixture = fixture
         self._model = model
         self._planner = planner
         self._tally = tally
@@ -50,7 +50,7 @@ class Round:
     def run(self, number: int, kind_of_fault: type[Fault]) -> list[Finding]:
         """Both rounds of a pair get the same `kind_of_fault`. The first has an odd number."""
         if number % 2:
-            self._begin = self._stage.now()
+            self._begin = self._fixture.now()
         try:
             found = (self._first if number % 2 else self._second)(number, kind_of_fault)
         except CommandFailed:
@@ -65,30 +65,30 @@ class Round:
     def _first(self, number: int, next_fault: type[Fault]) -> list[Finding]:
         combination = draw(self._tally.seed, number, self._tally.pairs.keys(),
                            may_grow=not next_fault.fills_pool)
-        self._tenancy = Tenancy(self._stage, combination, self._tally,
+        self._tenancy = Tenancy(self._fixture, combination, self._tally,
                                 self._directory / f"tenants-{number}.log")
         return self._tenancy.begin()
 
     def _second(self, number: int, kind_of_fault: type[Fault]) -> list[Finding]:
         chance = random.Random(f"{self._tally.seed}/fault/{number}")
-        fault = kind_of_fault(self._stage, chance)
+        fault = kind_of_fault(self._fixture, chance)
         kind = self._tally.kinds[fault.name]
         if fault.pools:
-            self._stage.reset_pools(fault.pools)
+            self._fixture.reset_pools(fault.pools)
             for volume in self._model.present():
                 if volume.thin:
                     volume.there = {False}
         fault.prepare()
         plan = self._planner.plan(number, self._model)
-        self._stage.start_client(number, plan, _PATIENCE_SECONDS)
+        self._fixture.start_client(number, plan, _PATIENCE_SECONDS)
         if kind_of_fault is not NoFault:
             self._tenancy.begin_faults()
         spans = self._inject(number, fault, chance)
         found = self._end()
-        ends = [*(begin for begin, _ in spans), self._stage.now()][1:]
+        ends = [*(begin for begin, _ in spans), self._fixture.now()][1:]
         injections = [Injection(begin, healed, until)
                       for (begin, healed), until in zip(spans, ends, strict=True)]
-        journal = self._stage.journal(number)
+        journal = self._fixture.journal(number)
         judge(kind, fault.told, injections, journal)
         self._tally.count_answers(journal)
         found += self._model.replay(plan, journal)
@@ -98,7 +98,7 @@ class Round:
         return found
 
     def _write_evidence(self, number: int, since: int) -> None:
-        evidence = self._stage.evidence(number, since)
+        evidence = self._fixture.evidence(number, since)
         self._directory.mkdir(parents=True, exist_ok=True)
         (self._directory / f"round-{number}.log").write_text(evidence, encoding="utf-8")
 
@@ -108,32 +108,32 @@ class Round:
         spans = []
         for _ in range(fault.times):
             if spans or not fault.pools:
-                self._stage.await_entries(number, _BUSY_ENTRIES, _BUSY_SECONDS)
+                self._fixture.await_entries(number, _BUSY_ENTRIES, _BUSY_SECONDS)
                 time.sleep(chance.uniform(*_GAP_SECONDS))
-            begin = self._stage.now()
+            begin = self._fixture.now()
             try:
                 fault.inject()
                 time.sleep(chance.uniform(*fault.hold))
             finally:
                 fault.heal()
-            spans.append((begin, self._stage.now()))
+            spans.append((begin, self._fixture.now()))
             if fault.ends_client:
-                self._stage.resume_client(number, _PATIENCE_SECONDS)
+                self._fixture.resume_client(number, _PATIENCE_SECONDS)
                 self._tenancy.resume()
-        self._stage.await_entries(number, _BUSY_ENTRIES, _BUSY_SECONDS)
+        self._fixture.await_entries(number, _BUSY_ENTRIES, _BUSY_SECONDS)
         return spans
 
     def _end(self) -> list[Finding]:
         found = []
-        said = self._stage.await_health(_HEALTH_SECONDS)
+        said = self._fixture.await_health(_HEALTH_SECONDS)
         if said:
             found.append(Finding("stuck", f"{_HEALTH_SECONDS} s after the last fault: {said}"))
         self._tenancy.end_faults()
-        if not self._stage.end_client(_PATIENCE_SECONDS + 30):
+        if not self._fixture.end_client(_PATIENCE_SECONDS + 30):
             found.append(Finding("stuck", "the client did not end"))
-            self._stage.kill_client()
+            self._fixture.kill_client()
         found += self._tenancy.end()
-        said = self._stage.await_erasures(_PATIENCE_SECONDS)
+        said = self._fixture.await_erasures(_PATIENCE_SECONDS)
         if said:
             found.append(Finding("stuck", f"the erasures did not end: {said}"))
         return found
@@ -142,7 +142,7 @@ class Round:
         for _ in range(_LOOKS):
             # LVM, device-mapper and lvmd are read one after another, so a single difference can be
             # an error of timing.
-            facts = self._stage.facts()
+            facts = self._fixture.facts()
             found = agreement.findings(self._model, facts)
             if not found:
                 break
@@ -154,7 +154,7 @@ class Round:
             # Drops the slots that only a refused expansion would have made possible.
             volume.slots = {offset: blocks for offset, blocks in volume.slots.items()
                             if offset + EXTENT // 64 <= max(volume.sizes)}
-        for (name, offset), read in self._stage.read(present).items():
+        for (name, offset), read in self._fixture.read(present).items():
             volume = self._model.volumes[name]
             if read.error:
                 found.append(Finding("wrong", f"{volume.group}/{name} can't be read at {offset}: "

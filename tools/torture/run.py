@@ -15,7 +15,7 @@ from .fault import Fault, NoFault
 from .model import Finding, Model
 from .plan import Planner
 from .round import Round
-from .stage import Stage
+from .fixture import Fixture
 from .tally import Kind, Tally
 
 ALL: dict[str, type[Fault]] = {
@@ -71,11 +71,11 @@ def run(machine: Machine, options: Options, report: Callable[[str], None]) -> Ta
     """Pairs of rounds: one without faults, and one with the kind that has the fewest injections."""
     tally = Tally(options.seed)
     model = Model()
-    stage = Stage(machine)
-    tenancy.install(stage)
+    fixture = Fixture(machine)
+    tenancy.install(fixture)
     report("the node is ready")
     until = time.monotonic() + options.minutes * 60
-    one_round = Round(stage, model, Planner(options.seed), tally, options.result.parent)
+    one_round = Round(fixture, model, Planner(options.seed), tally, options.result.parent)
     order = random.Random(f"{options.seed}/order")
     while time.monotonic() < until and (options.rounds is None or tally.rounds < options.rounds):
         fault = least_tried(options.faults, tally, order)

@@ -17,7 +17,7 @@ from tools.testbed.vm import Machine, cluster, ensure_snapshot
 
 from .installation import DRIVER, reconciler_token
 from .reconciler_unit import ReconcilerUnit
-from .stages import save_journal
+from .fixtures import save_journal
 
 _REGISTERED_SECONDS = 240.0
 _READY_SECONDS = 150

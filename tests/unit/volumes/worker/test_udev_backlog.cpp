@@ -25,7 +25,7 @@ LogicalVolume volume(const std::string& name, const DeviceState& device) {
 }
 
 // The messages of kernel and udev, udevd's state, and a clock.
-class UdevBacklogStage {
+class UdevBacklogFixture {
  public:
   // Was started long enough ago for udevd to have seen earlier events.
   UdevBacklog backlog() {
@@ -68,124 +68,124 @@ class UdevBacklogStage {
 }  // namespace
 
 TEST_CASE("a device number is free once udev has handled the removal [P-CREATE-11]") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
-  const auto change = stage.send("change", 5);
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  const auto change = fixture.send("change", 5);
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
-  const auto removal = stage.send("remove", 5);
-  stage.send("add", 5);
+  const auto removal = fixture.send("remove", 5);
+  fixture.send("add", 5);
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kSix)));
-  stage.handle(5, change);
+  fixture.handle(5, change);
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
-  stage.handle(5, removal);
+  fixture.handle(5, removal);
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
 TEST_CASE("a reused device number is free after the second removal [P-CREATE-11]") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
-  const auto first = stage.send("remove", 5);
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  const auto first = fixture.send("remove", 5);
   backlog.add_removed("data", kFive);
-  stage.send("add", 5);
-  const auto second = stage.send("remove", 5);
-  stage.handle(5, first);
+  fixture.send("add", 5);
+  const auto second = fixture.send("remove", 5);
+  fixture.handle(5, first);
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
   CHECK(backlog.has_pending_removal(volume("data", kSix)));
-  stage.handle(5, second);
+  fixture.handle(5, second);
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
   CHECK_FALSE(backlog.has_pending_removal(volume("data", kSix)));
 }
 
 TEST_CASE("a name is free when udev has handled the removal of its volume [P-CREATE-11]") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
-  const auto removal = stage.send("remove", 5);
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  const auto removal = fixture.send("remove", 5);
   backlog.add_removed("data", kFive);
   CHECK(backlog.has_pending_removal(volume("data", kSix)));
   CHECK_FALSE(backlog.has_pending_removal(volume("other", kSix)));
-  stage.handle(5, removal);
+  fixture.handle(5, removal);
   CHECK_FALSE(backlog.has_pending_removal(volume("data", kSix)));
   // Another device gets the number.
-  stage.send("remove", 5);
+  fixture.send("remove", 5);
   backlog.add_removed("other", kFive);
   CHECK_FALSE(backlog.has_pending_removal(volume("data", kSix)));
 }
 
 TEST_CASE("unseen events count as pending until udev is idle or a timeout [P-CREATE-11]") {
-  UdevBacklogStage stage;
-  stage.busy = true;
-  UdevBacklog backlog = stage.backlog();
+  UdevBacklogFixture fixture;
+  fixture.busy = true;
+  UdevBacklog backlog = fixture.backlog();
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
-  stage.busy = false;
+  fixture.busy = false;
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
-  stage.busy = true;
+  fixture.busy = true;
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
-  stage.lose();
+  fixture.lose();
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
-  stage.now += UdevBacklog::kUncertainPeriod;
+  fixture.now += UdevBacklog::kUncertainPeriod;
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
 TEST_CASE("lost events count as pending for the delivery delay [P-CREATE-11]") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
-  stage.lose();
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  fixture.lose();
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
-  stage.now += UdevBacklog::kDeliveryDelay;
+  fixture.now += UdevBacklog::kDeliveryDelay;
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kFive)));
 }
 
 TEST_CASE("the number of events has a limit, for a host without udevd") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
-  for (std::size_t event = 0; event < UdevBacklog::kMaxEvents; ++event) stage.send("change", 5);
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  for (std::size_t event = 0; event < UdevBacklog::kMaxEvents; ++event) fixture.send("change", 5);
   CHECK(backlog.size() == UdevBacklog::kMaxEvents);
-  stage.send("change", 5);
+  fixture.send("change", 5);
   CHECK(backlog.size() == 0);
 }
 
 // The lost messages can be those of udev about events that were received.
 TEST_CASE("the backlog is cleared when events are lost [P-CREATE-11]") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
-  stage.send("remove", 5);
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  fixture.send("remove", 5);
   backlog.add_removed("data", kFive);
   CHECK(backlog.size() == 1);
-  for (unsigned minor = 6; minor < 60; ++minor) stage.send("remove", minor);
-  stage.lose();
+  for (unsigned minor = 6; minor < 60; ++minor) fixture.send("remove", minor);
+  fixture.lose();
   CHECK(backlog.size() == 0);
-  stage.now += UdevBacklog::kDeliveryDelay;
+  fixture.now += UdevBacklog::kDeliveryDelay;
   CHECK_FALSE(backlog.has_pending_removal(volume("new", kSix)));
   CHECK_FALSE(backlog.has_pending_removal(volume("data", kFive)));
-  stage.send("remove", 5);
+  fixture.send("remove", 5);
   CHECK(backlog.has_pending_removal(volume("new", kFive)));
 }
 
 TEST_CASE("an event is pending until udev handles it or a later one of its device") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
   CHECK(backlog.size() == 0);
-  stage.send("add", 5);
-  const auto change = stage.send("change", 5);
-  stage.send("change", 5);
-  const auto other = stage.send("change", 6);
+  fixture.send("add", 5);
+  const auto change = fixture.send("change", 5);
+  fixture.send("change", 5);
+  const auto other = fixture.send("change", 6);
   CHECK(backlog.size() == 4);
-  stage.handle(5, change);
+  fixture.handle(5, change);
   CHECK(backlog.size() == 2);
-  stage.handle(6, other);
+  fixture.handle(6, other);
   CHECK(backlog.size() == 1);
 }
 
 TEST_CASE("the backlog drops lost events and those before udevd stopped") {
-  UdevBacklogStage stage;
-  UdevBacklog backlog = stage.backlog();
-  const auto before = stage.send("change", 5);
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  const auto before = fixture.send("change", 5);
   backlog.forget_events();
   CHECK(backlog.size() == 0);
-  stage.send("change", 5);
-  stage.handle(5, before);
+  fixture.send("change", 5);
+  fixture.handle(5, before);
   CHECK(backlog.size() == 1);
-  stage.lose();
+  fixture.lose();
   CHECK(backlog.size() == 0);
 }

@@ -16,9 +16,9 @@ namespace {
 namespace fs = std::filesystem;
 
 // udev's database and the kernel's devices, and a clock that the case sets.
-class UdevScansStage {
+class UdevScansFixture {
  public:
-  UdevScansStage() {
+  UdevScansFixture() {
     fs::create_directories(fs::path{scratch_.file("data")});
     for (const unsigned minor : {1U, 2U}) {
       fs::create_directories(uevent(minor).parent_path());
@@ -61,83 +61,83 @@ class UdevScansStage {
 }  // namespace
 
 TEST_CASE("udev scans a new volume when the worker has been idle for a second [P-CREATE-9]") {
-  UdevScansStage stage;
-  UdevScans scans = stage.scans();
+  UdevScansFixture fixture;
+  UdevScans scans = fixture.scans();
   CHECK_FALSE(scans.due());
-  UdevScansStage::add(scans, 1);
+  UdevScansFixture::add(scans, 1);
   CHECK(scans.due() == 1s);
-  stage.now += 999ms;
+  fixture.now += 999ms;
   CHECK(scans.due() == 1ms);
   scans.postpone();
   CHECK(scans.due() == 1s);
-  stage.now += 1s;
+  fixture.now += 1s;
   CHECK(scans.due() == 0ms);
   scans.work();
-  CHECK(stage.scanned(1));
+  CHECK(fixture.scanned(1));
   CHECK_FALSE(scans.due());
 }
 
 TEST_CASE("udev scans a new volume after ten seconds even if the worker is busy [P-CREATE-9]") {
-  UdevScansStage stage;
-  UdevScans scans = stage.scans();
-  UdevScansStage::add(scans, 1);
-  stage.now += 5s;
-  UdevScansStage::add(scans, 2);
-  stage.now += 4500ms;
+  UdevScansFixture fixture;
+  UdevScans scans = fixture.scans();
+  UdevScansFixture::add(scans, 1);
+  fixture.now += 5s;
+  UdevScansFixture::add(scans, 2);
+  fixture.now += 4500ms;
   scans.postpone();
   CHECK(scans.due() == 500ms);
-  stage.now += 500ms;
+  fixture.now += 500ms;
   CHECK(scans.due() == 0ms);
   scans.work();
-  CHECK(stage.scanned(1));
-  CHECK_FALSE(stage.scanned(2));
+  CHECK(fixture.scanned(1));
+  CHECK_FALSE(fixture.scanned(2));
   CHECK(scans.due() == 500ms);
 }
 
 TEST_CASE("the worker triggers no scan of a volume that udev already scanned [P-CREATE-9]") {
-  UdevScansStage stage;
-  UdevScans scans = stage.scans();
-  UdevScansStage::add(scans, 1);
-  UdevScansStage::add(scans, 2);
-  stage.put_in_database(1, "S:vg0/lv1\nE:ID_FS_TYPE=ext4\n");
-  stage.now += 1s;
+  UdevScansFixture fixture;
+  UdevScans scans = fixture.scans();
+  UdevScansFixture::add(scans, 1);
+  UdevScansFixture::add(scans, 2);
+  fixture.put_in_database(1, "S:vg0/lv1\nE:ID_FS_TYPE=ext4\n");
+  fixture.now += 1s;
   scans.work();
-  CHECK_FALSE(stage.scanned(1));
+  CHECK_FALSE(fixture.scanned(1));
   CHECK(scans.due() == 0ms);
   scans.work();
-  CHECK(stage.scanned(2));
+  CHECK(fixture.scanned(2));
 }
 
 TEST_CASE("udev scans all volumes that are left when the worker ends [P-CREATE-9]") {
-  UdevScansStage stage;
-  UdevScans scans = stage.scans();
-  UdevScansStage::add(scans, 1);
-  UdevScansStage::add(scans, 2);
+  UdevScansFixture fixture;
+  UdevScans scans = fixture.scans();
+  UdevScansFixture::add(scans, 1);
+  UdevScansFixture::add(scans, 2);
   scans.finish();
-  CHECK(stage.scanned(1));
-  CHECK(stage.scanned(2));
+  CHECK(fixture.scanned(1));
+  CHECK(fixture.scanned(2));
   CHECK_FALSE(scans.due());
 }
 
 TEST_CASE("udev scans a volume whose creation it has not handled yet [P-CREATE-9]") {
-  UdevScansStage stage;
-  UdevScans scans = stage.scans();
-  stage.forget_in_database(1);
+  UdevScansFixture fixture;
+  UdevScans scans = fixture.scans();
+  fixture.forget_in_database(1);
   // The event of the new device, which has no table yet.
-  stage.put_in_database(2, "E:ID_BUS=x\n");
-  UdevScansStage::add(scans, 1);
-  UdevScansStage::add(scans, 2);
+  fixture.put_in_database(2, "E:ID_BUS=x\n");
+  UdevScansFixture::add(scans, 1);
+  UdevScansFixture::add(scans, 2);
   scans.finish();
-  CHECK(stage.scanned(1));
-  CHECK(stage.scanned(2));
+  CHECK(fixture.scanned(1));
+  CHECK(fixture.scanned(2));
 }
 
 TEST_CASE("a volume that was removed causes no event [P-CREATE-9]") {
-  UdevScansStage stage;
-  UdevScans scans = stage.scans();
-  UdevScansStage::add(scans, 1);
-  stage.forget_in_database(1);
-  stage.remove_device(1);
+  UdevScansFixture fixture;
+  UdevScans scans = fixture.scans();
+  UdevScansFixture::add(scans, 1);
+  fixture.forget_in_database(1);
+  fixture.remove_device(1);
   scans.finish();
-  CHECK_FALSE(stage.has_device(1));
+  CHECK_FALSE(fixture.has_device(1));
 }

@@ -8,18 +8,18 @@
 #include "tests/catch_runner/catch.hpp"
 #include "tests/contract/scratch.hpp"
 #include "tests/system/failpoint.hpp"
+#include "tests/system/fixture.hpp"
 #include "tests/system/shell.hpp"
-#include "tests/system/stage.hpp"
 
 namespace lvmd::system_tests {
 
 // Volumes of the case, unmounted before they are removed.
-class MountStage {
+class MountFixture {
  public:
-  MountStage() = default;
-  MountStage(const MountStage&) = delete;
-  MountStage& operator=(const MountStage&) = delete;
-  ~MountStage() {
+  MountFixture() = default;
+  MountFixture(const MountFixture&) = delete;
+  MountFixture& operator=(const MountFixture&) = delete;
+  ~MountFixture() {
     // A case may have restarted lvmd, so the connection of its client may be closed.
     contract::Client again{kSocket};
     for (const std::string& name : names_) {

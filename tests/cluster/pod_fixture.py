@@ -16,8 +16,8 @@ from tests.e2e.kubernetes_document import run_block
 from tools.testbed import paths
 from tools.testbed.cluster import csi_controller, daemon_pod, installation
 from tools.testbed.cluster.cluster_node import ClusterNode
-from tools.testbed.cluster.stage import GROUP, Stage, lvmd_yaml
-from tools.testbed.cluster.stages import kept, say
+from tools.testbed.cluster.fixture import GROUP, Fixture, lvmd_yaml
+from tools.testbed.cluster.fixtures import kept, say
 from tools.testbed.cluster.states import States
 from tools.testbed.go.build import build
 from tools.testbed.kube import NODE, KubeError
@@ -36,8 +36,8 @@ _EDITS = {
 }
 
 
-class PodStage(Stage):
-    """A stage without `reconciler` and `controller`: both are pods. Only snapshot-controller, which
+class PodFixture(Fixture):
+    """A fixture without `reconciler` and `controller`: both are pods. Only snapshot-controller, which
     is not part of the driver, is a process of this host. Everything else is installed by the
     commands of docs/guides/plain-manifests.md, with the manifests in the directory
     `repository`."""
@@ -129,7 +129,7 @@ class PodStage(Stage):
 
     def start_snapshot_controller(self) -> None:
         """Applies the definitions of snapshots first. Does nothing if it runs already."""
-        if self.shown == Stage.shown:
+        if self.shown == Fixture.shown:
             return
         installation.install_snapshot_kinds(self.plane, paths.CACHE / "go")
         self.plane.kubectl("wait", "--for=condition=Established", "crd", "--all", "--timeout=60s")
@@ -138,7 +138,7 @@ class PodStage(Stage):
             [f"--kubeconfig={self.plane.kubeconfig}", "--v=4"],
             self._workdir / "snapshot-controller.log")
         self._stack.callback(controller.stop)
-        self.shown = Stage.shown
+        self.shown = Fixture.shown
 
     def _pods(self, namespace: str, name: str) -> list[dict[str, Any]]:
         found = self._read(f"/api/v1/namespaces/{namespace}/pods"
@@ -183,6 +183,6 @@ def _copy_manifests(repository: Path) -> Path:
 
 
 @functools.cache
-def shared() -> PodStage:
-    """The only stage of this process, as `stage.shared`."""
-    return kept(PodStage)
+def shared() -> PodFixture:
+    """The only fixture of this process, as `fixture.shared`."""
+    return kept(PodFixture)

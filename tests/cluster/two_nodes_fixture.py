@@ -8,8 +8,8 @@ import functools
 from tests.e2e.online_snapshots import SECRET, OnlineSnapshots
 from tools.testbed import paths
 from tools.testbed.cluster.cluster_node import ClusterNode
-from tools.testbed.cluster.stage import Stage
-from tools.testbed.cluster.stages import kept, say
+from tools.testbed.cluster.fixture import Fixture
+from tools.testbed.cluster.fixtures import kept, say
 from tools.testbed.go.build import build
 from tools.testbed.kube import NODE, SECOND_NODE
 from tools.testbed.kube.certificates import GUEST_VIEW_OF_HOST
@@ -17,7 +17,7 @@ from tools.testbed.kube.server_process import ServerProcess
 from tools.testbed.kube.servers import free_ports
 
 
-class TwoNodesStage(Stage):
+class TwoNodesFixture(Fixture):
     """`nodes`: two, NODE and SECOND_NODE. Their reconcilers store online snapshots in `store`, a
     server on the host. Its VolumeSnapshotClass is called `online_snapshots.CLASS`."""
 
@@ -41,7 +41,7 @@ class TwoNodesStage(Stage):
             "url": f"http://{GUEST_VIEW_OF_HOST}:{port}/", "secretName": SECRET}})
 
 
-class OneNodeStage(TwoNodesStage):
+class OneNodeFixture(TwoNodesFixture):
     """The same with the first node only."""
 
     def _start_nodes(self) -> list[ClusterNode]:
@@ -50,6 +50,6 @@ class OneNodeStage(TwoNodesStage):
 
 
 @functools.cache
-def shared() -> TwoNodesStage:
-    """The only stage of this process, as `stage.shared`."""
-    return kept(TwoNodesStage)
+def shared() -> TwoNodesFixture:
+    """The only fixture of this process, as `fixture.shared`."""
+    return kept(TwoNodesFixture)

@@ -13,13 +13,13 @@ from tools.image import PROGRAMS
 from tools.testbed import helm, paths
 from tools.testbed.cluster import daemon_pod
 from tools.testbed.cluster.cluster_node import ClusterNode
-from tools.testbed.cluster.stages import kept, say
+from tools.testbed.cluster.fixtures import kept, say
 from tools.testbed.kube import NODE
 from tools.testbed.node import Node
 from tools.testbed.progress import Progress
 
 from . import pod_images
-from .pod_stage import PodStage
+from .pod_fixture import PodFixture
 
 # As on most nodes, the host has the name of its Node. Building an initramfs takes minutes.
 _HOST = f"""
@@ -31,7 +31,7 @@ echo update_initramfs=no >/etc/initramfs-tools/update-initramfs.conf
 _COMMAND_SECONDS = 1800
 
 
-class HelmStage(PodStage):
+class HelmFixture(PodFixture):
     """The node starts with kubelet, an empty disk, the images, and the package in a directory. The
     cluster has no CRDs, and nobody labels the node or a namespace."""
 
@@ -82,6 +82,6 @@ def _commands() -> list[str]:
 
 
 @functools.cache
-def shared() -> HelmStage:
-    """The only stage of this process, as `stage.shared`."""
-    return kept(HelmStage)
+def shared() -> HelmFixture:
+    """The only fixture of this process, as `fixture.shared`."""
+    return kept(HelmFixture)

@@ -17,7 +17,7 @@ from tools.testbed.kube.certificates import GUEST_VIEW_OF_HOST
 from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
 
-from . import stage
+from . import fixture
 from .api_connection import ApiConnection
 from .bench_vm import bench_vm
 from .byte_relay import ByteRelay
@@ -35,7 +35,7 @@ _QUIET_SECONDS = 5.0
 _LIMIT_SECONDS = 180.0
 
 
-class ReconcileStage:
+class ReconcileFixture:
     """The reconciler is installed and stopped. `api` accesses the API server directly."""
 
     def __init__(self, plane: ControlPlane, machine: Machine, relay: ByteRelay,
@@ -88,7 +88,7 @@ class ReconcileStage:
 
 
 @contextmanager
-def running(progress: Progress) -> Iterator[ReconcileStage]:
+def running(progress: Progress) -> Iterator[ReconcileFixture]:
     """In the context, all parts run. The logs of the API's programs are in the logs' directory."""
     workdir = paths.LOGS / "bench-kubernetes"
     shutil.rmtree(workdir, ignore_errors=True)
@@ -98,9 +98,9 @@ def running(progress: Progress) -> Iterator[ReconcileStage]:
           closing(ApiConnection(plane)) as api):
         with progress.step("making the volume group, applying the manifests"):
             plane.apply(PACKAGING)
-            stage.make_group(machine)
-        with stage.running(machine, stage.OURS):
-            made = ReconcileStage(plane, machine, relay, api)
+            fixture.make_group(machine)
+        with fixture.running(machine, fixture.OURS):
+            made = ReconcileFixture(plane, machine, relay, api)
             try:
                 yield made
             except Exception as error:

@@ -77,14 +77,14 @@ def usage(process: ServerProcess) -> dict[str, float]:
 class Driver(Controller):
     """csi-controller or TopoLVM's controller, and the sidecars with the flags of lvmd's chart."""
 
-    def __init__(self, stage: ClusterStage, name: str) -> None:
+    def __init__(self, fixture: ClusterFixture, name: str) -> None:
         [port] = free_ports(1)
-        super().__init__(stage.plane, stage.token, stage.workdir, stage.progress, {
+        super().__init__(fixture.plane, fixture.token, fixture.workdir, fixture.progress, {
             OURS: (f"--listen-address=127.0.0.1:{port}",), "snapshot-controller": (),
             **dict.fromkeys(SIDECARS, ())})
         self.name = name
         self.url = f"http://127.0.0.1:{port}"
-        self._built = stage.built
+        self._built = fixture.built
 
     def find_programs(self) -> dict[str, Path]:
         return super().find_programs() | {
@@ -106,7 +106,7 @@ class Driver(Controller):
 
 
 @dataclass
-class ClusterStage:
+class ClusterFixture:
     plane: ControlPlane
     client: Client
     nodes: SimulatedNodes
@@ -145,7 +145,7 @@ class ClusterStage:
 def copies(model: Mapping[str, Object], nodes: list[str], volumes: int,
            claims: int) -> Iterator[tuple[str, Object]]:
     """Copies of the LogicalVolume, PersistentVolume and claim of one bound volume, for
-    ClusterStage.store(). Only the first `claims` have all three."""
+    ClusterFixture.store(). Only the first `claims` have all three."""
     for found in model.values():
         found["metadata"].pop("resourceVersion", None)
     texts = {kind: json.dumps(found) for kind, found in model.items()}
@@ -166,7 +166,7 @@ def copies(model: Mapping[str, Object], nodes: list[str], volumes: int,
 
 
 @contextmanager
-def running(progress: Progress) -> Iterator[ClusterStage]:
+def running(progress: Progress) -> Iterator[ClusterFixture]:
     """A new cluster with the classes THICK and THIN, the REAL_NODES, and no driver."""
     built = build.build(progress, replace(build.OPTIMIZED, targets=(_CONTROLLER, _RECONCILER)))
     fakes = build.build(progress, replace(build.GCC, targets=_FAKE_LVMD))
@@ -180,16 +180,16 @@ def running(progress: Progress) -> Iterator[ClusterStage]:
         plane.kubectl("delete", "storageclass", installation.THIN_XFS)
         plane.kubectl("delete", "daemonsets", "--all", "--all-namespaces")
         client = Client(plane)
-        stage = ClusterStage(plane, client, SimulatedNodes(client), token, workdir, built, progress,
+        fixture = ClusterFixture(plane, client, SimulatedNodes(client), token, workdir, built, progress,
                              [])
-        stage.nodes.add(dict.fromkeys(REAL_NODES, 0))
+        fixture.nodes.add(dict.fromkeys(REAL_NODES, 0))
         for node in REAL_NODES:
-            stage.nodes.power_off(node)
-            stage.reconcilers.append(_start_reconciler(stage, node, fakes, stack))
-        yield stage
+            fixture.nodes.power_off(node)
+            fixture.reconcilers.append(_start_reconciler(fixture, node, fakes, stack))
+        yield fixture
 
 
-def _start_reconciler(stage: ClusterStage, node: str, fakes: Path,
+def _start_reconciler(fixture: ClusterFixture, node: str, fakes: Path,
                       stack: ExitStack) -> ServerProcess:
     # It ends with its standard input, which the stack closes.
     lvmd: Any = stack.enter_context(subprocess.Popen(
@@ -197,11 +197,11 @@ def _start_reconciler(stage: ClusterStage, node: str, fakes: Path,
         stderr=subprocess.DEVNULL, text=True))
     socket = lvmd.stdout.readline().strip().partition("=")[2]
     kubeconfig = csi_controller.write_kubeconfig(
-        stage.plane, installation.reconciler_token(stage.plane, node).decode(),
-        stage.workdir / f"{node}.kubeconfig")
-    process = ServerProcess(stage.built / _RECONCILER, [
+        fixture.plane, installation.reconciler_token(fixture.plane, node).decode(),
+        fixture.workdir / f"{node}.kubeconfig")
+    process = ServerProcess(fixture.built / _RECONCILER, [
         "--store=kube", f"--node-name={node}", f"--kubeconfig={kubeconfig}",
-        f"--lvmd-socket={socket}"], stage.workdir / f"{node}.log")
+        f"--lvmd-socket={socket}"], fixture.workdir / f"{node}.log")
     stack.callback(process.stop)
     return process
 

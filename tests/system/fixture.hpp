@@ -13,9 +13,9 @@ inline constexpr const char* kReadOnlySocket = "/run/topolvm/lvmd-ro.sock";
 
 // Makes groups and configuration (`more` are further lines of lvmd.yaml) and starts lvmd. Ends the
 // program, with the reason on stderr, when that can't be done: without it no case says anything.
-void set_the_stage(const std::string& more = {});
+void set_up_fixture(const std::string& more = {});
 
-// Waits until the workers of the stage's groups answer. A case that restarts lvmd leaves them in
+// Waits until the workers of the fixture's groups answer. A case that restarts lvmd leaves them in
 // their first query of LVM, and on a busy host lvmd refuses changes when that query takes long.
 void wait_for_workers();
 

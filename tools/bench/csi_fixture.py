@@ -9,16 +9,16 @@ from dataclasses import dataclass
 
 from tools.testbed.cluster import csi_controller, daemon_pod, reconciler_unit, topolvm
 from tools.testbed.cluster.cluster_node import ClusterNode
-from tools.testbed.cluster.swap_stage import SwapStage
+from tools.testbed.cluster.swap_fixture import SwapFixture
 from tools.testbed.vm import Machine
 
-from . import api_audit, stage
+from . import api_audit, fixture
 from .api_connection import ApiConnection
 from .bench_vm import make_like_a_host
 from .claim_watch import ClaimWatch
 from .csi_report import PROGRAMS
 from .samples import BenchError
-from .stage import Memory
+from .fixture import Memory
 
 _RECONCILER = f"system:serviceaccount:{daemon_pod.NAMESPACE}:{daemon_pod.ACCOUNT}"
 
@@ -34,7 +34,7 @@ OURS = Driver("lvmd", ("lvmd.service", reconciler_unit.UNIT))
 PEER = Driver("TopoLVM", topolvm.UNITS)
 
 
-class CsiStage(SwapStage):
+class CsiFixture(SwapFixture):
     """TopoLVM is the driver at first. The requests of lvmd's parts to the API server are
     audited."""
 
@@ -65,7 +65,7 @@ class CsiStage(SwapStage):
 
     def memory(self, driver: Driver) -> dict[str, Memory]:
         """The memory of each unit of the driver."""
-        return {unit: stage.memory_of(self.machine, unit) for unit in driver.units}
+        return {unit: fixture.memory_of(self.machine, unit) for unit in driver.units}
 
     def audited_bytes(self) -> int:
         """The length of the audit log until now."""
@@ -79,9 +79,9 @@ class CsiStage(SwapStage):
 
 
 @contextmanager
-def running() -> Iterator[CsiStage]:
+def running() -> Iterator[CsiFixture]:
     """In the context, all parts run. An error in it becomes a BenchError that describes them."""
-    with closing(CsiStage()) as made:
+    with closing(CsiFixture()) as made:
         try:
             yield made
         except Exception as error:

@@ -14,10 +14,10 @@
 
 namespace lvmd::rpc {
 
-class TransferStage {
+class TransferFixture {
  public:
   // With a thin volume "source" and its read-only snapshot "snap".
-  explicit TransferStage(std::unique_ptr<fakes::FakeNode> started = start_node())
+  explicit TransferFixture(std::unique_ptr<fakes::FakeNode> started = start_node())
       : node(std::move(started)), client(node->socket()) {
     REQUIRE(client.create(contract::create_request("thin", "source", contract::kExtent)).ok());
     REQUIRE(client.snapshot(contract::snapshot_request("thin", "snap", "source", "ro")).ok());

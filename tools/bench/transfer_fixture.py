@@ -15,8 +15,8 @@ _SLOW_SECONDS = 3600
 _PASSWORD = "the bench's password"
 _REPOSITORIES = "/var/lib/lvmd/repositories"
 _VOLUME_BYTES = 2 << 30
-# stage.py configures lvmd for vg0.
-_STAGE = f"""
+# fixture.py configures lvmd for vg0.
+_FIXTURE = f"""
 set -e
 vgcreate -q vg0 /dev/disk/by-id/virtio-data0
 lvcreate -q -y --type thin-pool -L 7G -n pool0 vg0
@@ -51,10 +51,10 @@ for number in range(files):
 """
 
 
-class TransferStage:
+class TransferFixture:
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
-        self.shell(_STAGE)
+        self.shell(_FIXTURE)
 
     def shell(self, command: str) -> str:
         return self.machine.run(command, timeout=_SLOW_SECONDS, check=True).output.strip()
@@ -97,36 +97,36 @@ def _plain(repository: str) -> str:
 class PlainRestic:
     """Runs restic directly on the mounted snapshot."""
 
-    def __init__(self, stage: TransferStage, turn: int) -> None:
-        self._stage = stage
+    def __init__(self, fixture: TransferFixture, turn: int) -> None:
+        self._fixture = fixture
         self.repository = f"{_REPOSITORIES}/plain-{turn}"
 
     def backup(self, snapshot: str) -> float:
-        self._stage.shell(f"mount -o ro,noload /dev/vg0/{snapshot} /run/bench/plain")
-        took = self._stage.seconds(f"{_plain(self.repository)} backup /run/bench/plain")
-        self._stage.shell("umount /run/bench/plain")
+        self._fixture.shell(f"mount -o ro,noload /dev/vg0/{snapshot} /run/bench/plain")
+        took = self._fixture.seconds(f"{_plain(self.repository)} backup /run/bench/plain")
+        self._fixture.shell("umount /run/bench/plain")
         return took
 
     def restore(self) -> float:
-        self._stage.make_blank("blank")
-        self._stage.shell("mkfs.ext4 -q /dev/vg0/blank && "
+        self._fixture.make_blank("blank")
+        self._fixture.shell("mkfs.ext4 -q /dev/vg0/blank && "
                           "mount /dev/vg0/blank /run/bench/back/volume")
-        took = self._stage.seconds(f"{_plain(self.repository)} restore latest:/run/bench/plain "
+        took = self._fixture.seconds(f"{_plain(self.repository)} restore latest:/run/bench/plain "
                                    "--target /run/bench/back/volume --sparse --verify")
-        self._stage.shell("umount /run/bench/back/volume && lvremove -qfy vg0/blank")
+        self._fixture.shell("umount /run/bench/back/volume && lvremove -qfy vg0/blank")
         return took
 
     def forget(self) -> None:
-        self._stage.remove_repository(self.repository)
-        self._stage.shell("rm -rf /run/bench/cache")
+        self._fixture.remove_repository(self.repository)
+        self._fixture.shell("rm -rf /run/bench/cache")
 
 
 class Transfers:
     """Runs the same transfers through TransferService. The time is from before Start until the end
     of Watch."""
 
-    def __init__(self, stage: TransferStage, turn: int) -> None:
-        self._stage = stage
+    def __init__(self, fixture: TransferFixture, turn: int) -> None:
+        self._fixture = fixture
         self.repository = f"{_REPOSITORIES}/lvmd-{turn}"
         self._first = ""
 
@@ -136,17 +136,17 @@ class Transfers:
         return self._timed("StartBackup", "OPERATION_BACKUP", identity, {"name": snapshot})
 
     def restore(self) -> float:
-        self._stage.make_blank("blank")
+        self._fixture.make_blank("blank")
         took = self._timed("StartRestore", "OPERATION_RESTORE", self._identity(),
                            {"name": "blank", "backup_id": self._first})
-        self._stage.shell("lvremove -qfy vg0/blank")
+        self._fixture.shell("lvremove -qfy vg0/blank")
         return took
 
     def forget(self) -> None:
-        self._stage.remove_repository(self.repository)
+        self._fixture.remove_repository(self.repository)
 
     def _identity(self) -> str:
-        return f"bench-{self._stage.shell('cat /proc/sys/kernel/random/uuid')}"
+        return f"bench-{self._fixture.shell('cat /proc/sys/kernel/random/uuid')}"
 
     def _timed(self, method: str, operation: str, identity: str, more: dict[str, str]) -> float:
         """Both calls are in one command, so that the host's work between two commands is not
@@ -156,9 +156,9 @@ class Transfers:
                    "repository": {"location": self.repository},
                    "credentials": {"password": _PASSWORD}}
         service = "unix:///run/topolvm/lvmd.sock lvmd.v1.TransferService"
-        took = self._stage.seconds(
+        took = self._fixture.seconds(
             f"bash -c {shlex.quote(_calls(service, method, request, name))}")
-        ended = call(self._stage.machine, "lvmd.v1.TransferService/Get", name)
+        ended = call(self._fixture.machine, "lvmd.v1.TransferService/Get", name)
         if not ended.ok or ended.response["phase"] != "PHASE_SUCCEEDED":
             raise BenchError(f"{method} of {more}: {ended} {ended.messages}")
         return took

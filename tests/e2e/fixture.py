@@ -12,7 +12,7 @@ from tools.testbed import paths
 from tools.testbed.cluster.daemon_pod import PACKAGING, DaemonPod
 from tools.testbed.cluster.logical_volume import GROUP
 from tools.testbed.cluster.reconciler_unit import ReconcilerUnit
-from tools.testbed.cluster.stages import kept, save_journal, say
+from tools.testbed.cluster.fixtures import kept, save_journal, say
 from tools.testbed.kube import ControlPlane
 from tools.testbed.vm import Machine, ensure_snapshot
 
@@ -39,7 +39,7 @@ lvcreate-option-classes:
 """
 
 
-class Stage:
+class Fixture:
     """`plane`: the Kubernetes API, with lvmd's manifests applied over TopoLVM's. `machine`: the
     node, with lvmd and the `reconciler` running. `token`: the token that the reconciler's pod would
     have.
@@ -93,10 +93,10 @@ class Stage:
 
 
 @functools.cache
-def shared() -> Stage:
-    """The only stage of this process. The first call sets it up, and the end of the process closes
+def shared() -> Fixture:
+    """The only fixture of this process. The first call sets it up, and the end of the process closes
     it.
 
     Call it on the main thread: the VM ends with the thread that started it.
     """
-    return kept(Stage)
+    return kept(Fixture)

@@ -75,7 +75,7 @@ class Read:
     contents: dict[str, int]
 
 
-class Stage:
+class Fixture:
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
         script = "".join(f"dmsetup create {pv} --table '{linear_table(pv)}'\n" for pv in PVS)

@@ -7,16 +7,16 @@ import unittest
 from collections.abc import Callable
 from typing import Any
 
-from tools.testbed.cluster.stages import Stage
+from tools.testbed.cluster.fixtures import Fixture
 
 LIMIT_SECONDS = 120.0
 _POLL_SECONDS = 0.2
 
 
-class StageCase(unittest.TestCase):
-    """A case on a stage."""
+class FixtureCase(unittest.TestCase):
+    """A case on a fixture."""
 
-    stage: Stage
+    fixture: Fixture
     limit_seconds = LIMIT_SECONDS
     """How long `eventually` waits."""
 
@@ -29,6 +29,6 @@ class StageCase(unittest.TestCase):
         while not (result := attempt()):
             if time.monotonic() > deadline:
                 self.fail(f"not within {limit:.0f} s: {what}\n── now\n{now()}\n"
-                          f"{self.stage.describe()}")
+                          f"{self.fixture.describe()}")
             time.sleep(_POLL_SECONDS)
         return result

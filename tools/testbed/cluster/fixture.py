@@ -18,7 +18,7 @@ from .cluster_node import ClusterNode
 from .controller import Controller
 from .csi_controller import MANIFESTS
 from .reconciler_unit import ReconcilerUnit
-from .stages import kept, say
+from .fixtures import kept, say
 from .states import States
 
 VOLUME_GROUP = "vg_c"
@@ -50,7 +50,7 @@ device-classes:
 """
 
 
-class Stage:
+class Fixture:
     """`plane` is the control plane with its controllers and the objects of `installation`. `nodes`
     has one node, named NODE, whose kubelet has registered lvmd. `node` and `reconciler` belong to
     the first node. `controller` runs csi-controller and its sidecars as the directory `manifests`
@@ -147,8 +147,8 @@ class Stage:
         self._stack.close()
 
 
-def shared(manifests: Path = MANIFESTS) -> Stage:
-    """The only stage of this process. All calls must pass the same argument. The first call sets it
+def shared(manifests: Path = MANIFESTS) -> Fixture:
+    """The only fixture of this process. All calls must pass the same argument. The first call sets it
     up, and the end of the process closes it.
 
     Call it on the main thread: the VM ends with the thread that started it.
@@ -158,5 +158,5 @@ def shared(manifests: Path = MANIFESTS) -> Stage:
 
 # A cache on `shared` itself would treat `shared()` and `shared(MANIFESTS)` as different calls.
 @functools.cache
-def _shared(manifests: Path) -> Stage:
-    return kept(lambda: Stage(manifests))
+def _shared(manifests: Path) -> Fixture:
+    return kept(lambda: Fixture(manifests))

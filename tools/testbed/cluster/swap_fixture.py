@@ -16,8 +16,8 @@ from . import cluster_node, csi_controller, installation, topolvm
 from .cluster_node import ClusterNode
 from .controller import Controller
 from .installation import DRIVER
-from .stage import MAKE_GROUP, Stage, lvmd_yaml
-from .stages import kept, say
+from .fixture import MAKE_GROUP, Fixture, lvmd_yaml
+from .fixtures import kept, say
 from .topolvm import TopolvmController, TopolvmNode
 
 LVMD_UNITS = "lvmd-csi.socket lvmd.socket lvmd-ro.socket lvmd.service"
@@ -27,8 +27,8 @@ _FORGETS = rf"DeRegisterPlugin request for plugin {DRIVER}"
 _KNOWS = rf"Register new plugin with name: {DRIVER} at endpoint"
 
 
-class SwapStage(Stage):
-    """A stage without `states`. The methods are the steps of docs/migration.md, in its order,
+class SwapFixture(Fixture):
+    """A fixture without `states`. The methods are the steps of docs/migration.md, in its order,
     and each returns when the step has taken effect."""
 
     shown = ("nodes,csinodes,csidrivers,pods,persistentvolumes,persistentvolumeclaims,"
@@ -158,6 +158,6 @@ class SwapStage(Stage):
 
 
 @functools.cache
-def shared() -> SwapStage:
-    """The only stage of this process, as `stage.shared`."""
-    return kept(SwapStage)
+def shared() -> SwapFixture:
+    """The only fixture of this process, as `fixture.shared`."""
+    return kept(SwapFixture)

@@ -74,7 +74,7 @@ class Outcome:
     volumes: Volumes
 
 
-class Stage:
+class Fixture:
     """Starts both daemons in `machine`, which has TopoLVM's lvmd at /mnt/topolvm-lvmd."""
 
     def __init__(self, machine: Machine) -> None:

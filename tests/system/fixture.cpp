@@ -1,4 +1,4 @@
-#include "tests/system/stage.hpp"
+#include "tests/system/fixture.hpp"
 
 #include <fmt/format.h>
 
@@ -15,7 +15,7 @@
 namespace lvmd::system_tests {
 namespace {
 
-constexpr const char* kStageConfig = R"(socket-name: /run/topolvm/lvmd.sock
+constexpr const char* kFixtureConfig = R"(socket-name: /run/topolvm/lvmd.sock
 device-classes:
   - {name: thick, volume-group: vg_thick, default: true, spare-gb: 1}
   - name: thin
@@ -44,7 +44,7 @@ void run_or_exit(const std::string& command) {
 
 }  // namespace
 
-void set_the_stage(const std::string& more) {
+void set_up_fixture(const std::string& more) {
   // LVM's programs warn of descriptors that they inherit, and a report that is being written is
   // one.
   setenv("LVM_SUPPRESS_FD_WARNINGS", "1", 1);
@@ -52,7 +52,7 @@ void set_the_stage(const std::string& more) {
   run_or_exit("lvcreate -q -y --type thin-pool -L 2G -n pool vg_thick");
   run_or_exit("vgcreate -q vg_striped /dev/disk/by-id/virtio-data4 /dev/disk/by-id/virtio-data5");
   run_or_exit("mkdir -p /etc/topolvm");
-  std::ofstream{"/etc/topolvm/lvmd.yaml"} << kStageConfig << more;
+  std::ofstream{"/etc/topolvm/lvmd.yaml"} << kFixtureConfig << more;
   run_or_exit("systemctl enable --now lvmd.socket lvmd.service");
   setenv("LVMD_CONTRACT_SOCKET", kSocket, 1);
 }

@@ -1,4 +1,4 @@
-"""A stage is the VMs and servers that all cases of a run share. These functions serve every stage."""
+"""A fixture is the VMs and servers that all cases of a run share. These functions serve every fixture."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tools.testbed.process import end_normally_on_sigterm
 from tools.testbed.vm import Machine
 
 
-class Stage(Protocol):
+class Fixture(Protocol):
     """What a suite sets up for its cases."""
 
     def describe(self) -> str:
@@ -22,18 +22,18 @@ class Stage(Protocol):
         """Ends everything."""
 
 
-_AnyStage = TypeVar("_AnyStage", bound=Stage)
+_AnyFixture = TypeVar("_AnyFixture", bound=Fixture)
 
 
-def kept(make: Callable[[], _AnyStage]) -> _AnyStage:
-    """Creates a stage, and closes it when the process exits.
+def kept(make: Callable[[], _AnyFixture]) -> _AnyFixture:
+    """Creates a fixture, and closes it when the process exits.
 
     Call it on the main thread: a VM ends with the thread that started it.
     """
     end_normally_on_sigterm()
-    stage = make()
-    atexit.register(stage.close)
-    return stage
+    fixture = make()
+    atexit.register(fixture.close)
+    return fixture
 
 
 def save_journal(machine: Machine, name: str = paths.SUITE) -> None:

@@ -8,15 +8,15 @@
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
 #include "tests/catch_runner/catch.hpp"
-#include "tests/system/mount_stage.hpp"
+#include "tests/system/mount_fixture.hpp"
 
 namespace lvmd::system_tests {
 
 // A root directory with the directories that kubelet makes for the volume "pv-1" and the pods "a"
 // and "b". What is mounted below it is unmounted at the end.
-class CsiStage {
+class CsiFixture {
  public:
-  CsiStage() {
+  CsiFixture() {
     for (const char* const directory :
          {"plugins/kubernetes.io/csi/volumeDevices/publish/pv-1",
           "plugins/kubernetes.io/csi/volumeDevices/staging/pv-1",
@@ -24,9 +24,9 @@ class CsiStage {
       std::filesystem::create_directories(root.path + "/" + directory);
     std::filesystem::create_directories(path(staging));
   }
-  CsiStage(const CsiStage&) = delete;
-  CsiStage& operator=(const CsiStage&) = delete;
-  ~CsiStage() {
+  CsiFixture(const CsiFixture&) = delete;
+  CsiFixture& operator=(const CsiFixture&) = delete;
+  ~CsiFixture() {
     static_cast<void>(shell("umount -R $(findmnt -rn -o TARGET | grep ^" + root.path +
                             "/ | sort -r); rm -rf --one-file-system " + root.path));
   }
@@ -83,7 +83,7 @@ class CsiStage {
   const filesystem::KubeletTarget staging{.kind = filesystem::TargetKind::kStaging,
                                           .volume = std::string(64, 'a')};
   // Destroyed after the mounts of this object.
-  MountStage mounts;
+  MountFixture mounts;
 };
 
 // The mount of a reply, which must be one.
