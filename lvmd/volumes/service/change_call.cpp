@@ -6,13 +6,66 @@
 #include <utility>
 
 #include "lib/base/reason.hpp"
-#include "lvmd/server/rpc.hpp"
+#include "lvmd/model/names.hpp"
+#include "lvmd/model/tags.hpp"
+#include "lvmd/volumes/service/owner_service.hpp"
 
 namespace lvmd::volumes {
+namespace {
+
+// TopoLVM's requests have no fields for the initial mutable tags, so clients send them as gRPC
+// metadata. This key sets the owner of the new volume [P-OWNER-2].
+inline constexpr const char* kOwnerMetadata = "lvmd-owner";
+// The id of the restore that will fill the new volume. Valid only for CreateLV [P-XFER-25].
+inline constexpr const char* kRestoreMetadata = "lvmd-restore";
+// The claim for which the volume is created, as "NAMESPACE/NAME" [P-TAG-10].
+inline constexpr const char* kClaimMetadata = "lvmd-claim";
+
+Result<std::optional<std::string>> value_of(const server::Context& context, const char* key) {
+  const auto [begin, end] = context.client_metadata().equal_range(key);
+  if (begin == end) return std::nullopt;
+  if (std::next(begin) != end)
+    return fail(Code::kInvalidArgument, "the gRPC metadata key {} is set more than once", key)
+        .because(reason::kInvalidTag)
+        .with(key::kField, key);
+  return std::string{begin->second.data(), begin->second.size()};
+}
+
+Status add_mutable_tags(const server::Context& context, internal::WorkerRequest& request) {
+  if (!request.has_create() && !request.has_snapshot()) return {};
+  auto& tags = request.has_create() ? *request.mutable_create()->mutable_mutable_tags()
+                                    : *request.mutable_snapshot()->mutable_mutable_tags();
+  ASSIGN_OR_RETURN(const auto owner, value_of(context, kOwnerMetadata));
+  if (owner) {
+    RETURN_IF_ERROR(check_owner(kOwnerMetadata, *owner));
+    tags.Add(model::owner_tag(*owner));
+  }
+  ASSIGN_OR_RETURN(const auto claim, value_of(context, kClaimMetadata));
+  if (claim && !claim->empty()) {
+    RETURN_IF_ERROR(model::check_lvm_tag(kClaimMetadata, model::claim_tag(*claim)));
+    tags.Add(model::claim_tag(*claim));
+  }
+  ASSIGN_OR_RETURN(const auto restore, value_of(context, kRestoreMetadata));
+  if (!restore) return {};
+  if (request.has_snapshot())
+    return fail(Code::kInvalidArgument,
+                "the gRPC metadata key {} is for CreateLV only: a restore needs a blank volume, "
+                "and a snapshot is not blank",
+                kRestoreMetadata)
+        .because(reason::kInvalidCombination)
+        .with(key::kField, kRestoreMetadata);
+  RETURN_IF_ERROR(model::check_transfer_id(kRestoreMetadata, *restore));
+  tags.Add(model::restore_begun_tag(*restore));
+  return {};
+}
+
+}  // namespace
 
 server::UnaryReactor* submit_change(Backend& backend, server::Host& host, server::Context& context,
                                     server::CallRecord record, std::string_view method,
                                     CheckedChange change, ChangeCall::Fill fill) {
+  if (auto tagged = add_mutable_tags(context, change.request); !tagged)
+    return respond(context, record, tagged);
   record.set_volume_group(change.volume_group);
   change.request.set_unprivileged(!record.is_from_root());
   std::string what = fmt::format("{} {}/{}", method, change.volume_group, change.volume);

@@ -62,8 +62,8 @@ Status check_owner(std::string_view field, const std::string& owner) {
       .about(field, std::string_view{owner}.substr(0, model::kMaxOwnerLength));
 }
 
-Result<CheckedChange> check_owner_change(const model::ClassCatalog& catalog,
-                                         const v1::SetOwnerRequest& request) {
+Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                            const v1::SetOwnerRequest& request) {
   ASSIGN_OR_RETURN(const auto device_class, find_class(catalog, request.device_class()));
   RETURN_IF_ERROR(model::check_lv_name("name", request.name()));
   if (!request.owner().empty()) RETURN_IF_ERROR(check_owner("owner", request.owner()));
@@ -127,14 +127,7 @@ v1::ListVolumesResponse list_volumes_with_owners(const model::ClassCatalog& cata
 server::UnaryReactor* OwnerService::SetOwner(server::Context* context,
                                              const v1::SetOwnerRequest* request,
                                              v1::SetOwnerResponse* /*response*/) {
-  server::CallRecord record = host_.record("SetOwner", *context, log::Priority::kInfo);
-  record.set_volume(request->name());
-  return guarded(*context, record, [&]() -> server::UnaryReactor* {
-    auto checked = check_owner_change(*backend_.catalog(), *request);
-    if (!checked) return respond(*context, record, std::unexpected(checked.error()));
-    return submit_change(backend_, host_, *context, record, "SetOwner", std::move(*checked),
-                         [](const ChangeResult::value_type& /*volume*/) {});
-  });
+  return handle_change(backend_, host_, "SetOwner", *context, *request);
 }
 
 server::UnaryReactor* OwnerService::ListVolumes(server::Context* context,

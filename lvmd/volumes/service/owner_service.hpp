@@ -21,10 +21,6 @@ namespace lvmd::volumes {
 // Returns InvalidArgument, naming `field`, if `owner` is not a valid owner [P-OWNER-1].
 [[nodiscard]] Status check_owner(std::string_view field, const std::string& owner);
 
-// Validates the request and returns the change that replaces the volume's owner tag.
-[[nodiscard]] Result<CheckedChange> check_owner_change(const model::ClassCatalog& catalog,
-                                                       const v1::SetOwnerRequest& request);
-
 // Lists all device classes, and their volumes with each volume's owner [P-OWNER-4].
 [[nodiscard]] v1::ListVolumesResponse list_volumes_with_owners(const model::ClassCatalog& catalog,
                                                                const ReadModel& read_model);

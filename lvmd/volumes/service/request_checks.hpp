@@ -10,6 +10,8 @@
 #include "lib/base/result.hpp"
 #include "lvmd.pb.h"
 #include "lvmd/model/device_class.hpp"
+#include "lvmd/v1/owner.pb.h"
+#include "lvmd/v1/volume.pb.h"
 
 namespace lvmd::volumes {
 
@@ -36,5 +38,11 @@ struct CheckedChange {
                                           const proto::ResizeLVRequest& request);
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
                                           const proto::CreateLVSnapshotRequest& request);
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::CreateVolumeRequest& request);
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::SetIoLimitsRequest& request);
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::SetOwnerRequest& request);
 
 }  // namespace lvmd::volumes

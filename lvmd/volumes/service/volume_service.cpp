@@ -5,7 +5,6 @@
 #include "lvmd/model/request_rules.hpp"
 #include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/service/change_call.hpp"
-#include "lvmd/volumes/service/lv_service.hpp"
 
 namespace lvmd::volumes {
 
@@ -43,37 +42,20 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
 server::UnaryReactor* VolumeService::CreateVolume(server::Context* context,
                                                   const v1::CreateVolumeRequest* request,
                                                   v1::CreateVolumeResponse* response) {
-  server::CallRecord record = host_.record("CreateVolume", *context, log::Priority::kInfo);
-  record.set_volume(request->name());
-  return guarded(*context, record, [&]() -> server::UnaryReactor* {
-    auto checked = check(*backend_.catalog(), *request);
-    if (!checked) return respond(*context, record, std::unexpected(checked.error()));
-    if (auto tagged = add_mutable_tags(*context, checked->request); !tagged)
-      return respond(*context, record, tagged);
-    return submit_change(
-        backend_, host_, *context, record, "CreateVolume", std::move(*checked),
-        [response](const ChangeResult::value_type& lv) {
-          if (lv)
-            response->set_size_bytes(static_cast<std::int64_t>(model::usable_size(*lv).value));
-        });
-  });
+  return handle_change(
+      backend_, host_, "CreateVolume", *context, *request, [response](const auto& lv) {
+        if (lv) response->set_size_bytes(static_cast<std::int64_t>(model::usable_size(*lv).value));
+      });
 }
 
 server::UnaryReactor* VolumeService::SetIoLimits(server::Context* context,
                                                  const v1::SetIoLimitsRequest* request,
                                                  v1::SetIoLimitsResponse* response) {
-  server::CallRecord record = host_.record("SetIoLimits", *context, log::Priority::kInfo);
-  record.set_volume(request->name());
-  return guarded(*context, record, [&]() -> server::UnaryReactor* {
-    const auto catalog = backend_.catalog();
-    auto checked = check(*catalog, *request);
-    if (!checked) return respond(*context, record, std::unexpected(checked.error()));
-    return submit_change(
-        backend_, host_, *context, record, "SetIoLimits", std::move(*checked),
-        [response, catalog](const ChangeResult::value_type& lv) {
-          if (lv) response->set_problem(cgroup::IoMax{catalog->io_cgroups}.problem_of(*lv));
-        });
-  });
+  return handle_change(
+      backend_, host_, "SetIoLimits", *context, *request,
+      [response, catalog = backend_.catalog()](const auto& lv) {
+        if (lv) response->set_problem(cgroup::IoMax{catalog->io_cgroups}.problem_of(*lv));
+      });
 }
 
 }  // namespace lvmd::volumes

@@ -9,12 +9,6 @@
 
 namespace lvmd::volumes {
 
-// Like those of request_checks.hpp.
-[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
-                                          const v1::CreateVolumeRequest& request);
-[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
-                                          const v1::SetIoLimitsRequest& request);
-
 class VolumeService final : public v1::VolumeService::CallbackService {
  public:
   // `backend` and `host` must outlive the service.
