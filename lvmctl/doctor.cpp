@@ -7,9 +7,9 @@
 #include <cstring>
 #include <filesystem>
 #include <set>
-#include <sstream>
 
 #include "lib/base/run_program.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmctl/bundle.hpp"
@@ -178,8 +178,7 @@ std::string check_config(Report& report, const std::string& path) {
     return {};
   }
   constexpr std::string_view kPrefix = "warning: ";
-  std::istringstream lines{checked->errors};
-  for (std::string line; std::getline(lines, line);)
+  for (const std::string& line : split(checked->errors))
     report.warn(line.starts_with(kPrefix) ? line.substr(kPrefix.size()) : line, remedy);
   return path + " is valid";
 }

@@ -10,10 +10,9 @@
 #include <cctype>
 #include <filesystem>
 #include <span>
-#include <sstream>
 
-#include "lib/base/files.hpp"
 #include "lib/base/run_program.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/unique_fd.hpp"
 
 namespace lvmd::ctl {
@@ -67,13 +66,6 @@ HostConfig config_of(const YAML::Node& document) {
   return config;
 }
 
-std::vector<std::string> split(const std::string& text, char separator) {
-  std::vector<std::string> parts;
-  std::istringstream stream{text + separator};
-  for (std::string part; std::getline(stream, part, separator);) parts.push_back(part);
-  return parts;
-}
-
 // Returns no arguments unless the process is a kubelet of this host, and not that of a container.
 std::vector<std::string> kubelet_arguments(const fs::path& process) {
   const std::string name = first_line(process / "comm");
@@ -94,11 +86,6 @@ bool exists(const std::string& path) { return ::access(path.c_str(), F_OK) == 0;
 bool is_same_path(const std::string& one, const std::string& other) {
   std::error_code ignored;
   return fs::equivalent(one, other, ignored);
-}
-
-std::string read_text(const std::string& path) {
-  const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  return read_all(fd.get(), path).value_or("");
 }
 
 Status create_file(const std::string& path, const std::string& text) {
@@ -135,9 +122,9 @@ Result<std::string> query(const std::vector<std::string>& command) {
 }
 
 std::string unit_property(const std::string& unit, const std::string& property) {
-  return split(query({"systemctl", "show", "--value", "--property", property, unit}).value_or(""),
-               '\n')
-      .front();
+  const auto lines =
+      split(query({"systemctl", "show", "--value", "--property", property, unit}).value_or(""));
+  return lines.empty() ? "" : lines.front();
 }
 
 bool is_service_foreign() {

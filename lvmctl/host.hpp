@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/files.hpp"
 #include "lib/base/result.hpp"
 
 namespace lvmd::ctl {
@@ -62,9 +63,6 @@ struct Kubelet {
 // These two return false if a path cannot be examined.
 [[nodiscard]] bool exists(const std::string& path);
 [[nodiscard]] bool is_same_path(const std::string& one, const std::string& other);
-
-// Returns "" if the file cannot be read.
-[[nodiscard]] std::string read_text(const std::string& path);
 
 // Creates the file and its directory durably, and never leaves part of it. Fails if it exists.
 [[nodiscard]] Status create_file(const std::string& path, const std::string& text);

@@ -36,6 +36,11 @@ std::string first_line(const std::filesystem::path& path) {
   return line;
 }
 
+std::string read_text(const std::filesystem::path& path) {
+  const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  return read_all(fd.get(), path.native()).value_or("");
+}
+
 std::string program_name(pid_t pid) { return first_line(fmt::format("/proc/{}/comm", pid)); }
 
 dev_t holder_or_self(dev_t device) {

@@ -17,6 +17,9 @@ namespace lvmd {
 // Returns the first line without its newline, or an empty string if the file cannot be read.
 [[nodiscard]] std::string first_line(const std::filesystem::path& path);
 
+// Returns the whole file, or an empty string if it cannot be read.
+[[nodiscard]] std::string read_text(const std::filesystem::path& path);
+
 // Returns /proc/<pid>/comm (at most 15 characters), or an empty string if there is no such process.
 [[nodiscard]] std::string program_name(pid_t pid);
 

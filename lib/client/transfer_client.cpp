@@ -1,5 +1,4 @@
 #include <chrono>
-#include <optional>
 #include <utility>
 
 #include "lib/base/attributes.hpp"

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "lib/api/backoff.hpp"
-#include "lib/base/line_splitter.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/parse_number.hpp"
+#include "lib/base/split.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/watch_event.hpp"
 

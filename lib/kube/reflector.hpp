@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 #include <thread>
-#include <vector>
 
 #include "lib/base/result.hpp"
 #include "lib/kube/http_client.hpp"

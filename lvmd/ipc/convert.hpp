@@ -2,8 +2,6 @@
 // message and returns InvalidArgument if it is invalid. All functions are pure.
 #pragma once
 
-#include <span>
-
 #include "internal/model.pb.h"
 #include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"

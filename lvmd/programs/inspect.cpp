@@ -16,6 +16,7 @@
 #include <span>
 #include <sstream>
 
+#include "lib/base/split.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/lvm/state/vg_discovery.hpp"
@@ -47,8 +48,7 @@ Result<std::multimap<dev_t, std::string>> read_pvs(const VgDiscovery& discovery,
       discovery.run_query(
           host, {"pvs", "--foreign", "--shared", "--noheadings", "-o", "pv_name,vg_name"}, kLimit));
   std::multimap<dev_t, std::string> pvs;
-  std::istringstream lines{printed.out};
-  for (std::string line; std::getline(lines, line);) {
+  for (const std::string& line : split(printed.out)) {
     std::string device;
     std::string group;
     std::istringstream{line} >> device >> group;

@@ -14,7 +14,6 @@
 #include <exception>
 #include <filesystem>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <thread>
 #include <utility>
@@ -23,6 +22,7 @@
 #include "lib/base/log.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/base/run_program.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lib/base/this_process.hpp"
 #include "lvmd/config/config_file.hpp"
@@ -182,8 +182,8 @@ int serve(const Options& options) {
   ::prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
   auto parsed = lvmd::config::load_config(options.config_path);
   if (!parsed) {
-    std::istringstream findings{parsed.error().message};
-    for (std::string finding; std::getline(findings, finding);) lvmd::log::error(finding);
+    for (const std::string& finding : lvmd::split(parsed.error().message))
+      lvmd::log::error(finding);
     return 1;
   }
   for (const std::string& warning : parsed->warnings) lvmd::log::warning(warning);

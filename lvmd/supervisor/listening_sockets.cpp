@@ -14,7 +14,6 @@
 #include <filesystem>
 #include <map>
 #include <ranges>
-#include <string_view>
 #include <system_error>
 #include <utility>
 

@@ -16,12 +16,12 @@
 #include <filesystem>
 #include <initializer_list>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "lib/base/log.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lib/base/this_process.hpp"
 #include "lvmd/config/reload.hpp"
@@ -246,9 +246,8 @@ class Loop {
     reloading_ = true;
     auto reloaded = config::reload_config(config_path_, config_);
     if (!reloaded) {
-      std::istringstream findings{reloaded.error().message};
       std::string first;
-      for (std::string finding; std::getline(findings, finding);) {
+      for (const std::string& finding : split(reloaded.error().message)) {
         if (first.empty()) first = finding;
         log::error(finding);
       }

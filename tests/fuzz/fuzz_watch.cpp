@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lib/base/line_splitter.hpp"
+#include "lib/base/split.hpp"
 #include "lib/kube/reflector.hpp"
 #include "lib/kube/watch_event.hpp"
 

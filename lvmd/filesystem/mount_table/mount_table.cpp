@@ -10,9 +10,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <new>
-#include <sstream>
 
 #include "lib/base/files.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/unique_c.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/paths/mount_rules.hpp"
@@ -26,9 +26,8 @@ using Iterator = UniqueC<libmnt_iter, &mnt_free_iter>;
 DeviceNumber number_of(dev_t device) { return {.major = major(device), .minor = minor(device)}; }
 
 void add_options(const char* list, std::vector<std::string>& options) {
-  std::istringstream entries{list == nullptr ? "" : list};
   // Both lists contain ro or rw.
-  for (std::string option; std::getline(entries, option, ',');)
+  for (const std::string& option : split(list == nullptr ? "" : list, ','))
     if (std::ranges::find(options, option) == options.end()) options.push_back(option);
 }
 

@@ -14,6 +14,7 @@
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/process.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/lvm/command/lvm_session.hpp"
 
@@ -65,13 +66,9 @@ Result<std::string> printed_to(const UniqueFd& file) {
 
 std::vector<std::string> lines_of(std::string_view text) {
   std::vector<std::string> lines;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, end);
-    line.remove_prefix(std::min(line.find_first_not_of(' '), line.size()));
-    if (!line.empty()) lines.emplace_back(line);
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+  for (const std::string& line : split(text))
+    if (const auto begin = line.find_first_not_of(' '); begin != std::string::npos)
+      lines.push_back(line.substr(begin));
   return lines;
 }
 

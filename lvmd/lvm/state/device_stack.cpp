@@ -18,6 +18,7 @@
 #include <system_error>
 
 #include "lib/base/files.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/model/device_filter.hpp"
 #include "lvmd/model/membership.hpp"
@@ -219,8 +220,7 @@ void DeviceStack::add_volumes(const std::string& printed) {
     std::erase(id, '-');
     model::LogicalVolume lv;
     lv.name = name;
-    std::istringstream list{tags};
-    for (std::string tag; std::getline(list, tag, ',');) lv.tags.push_back(tag);
+    lv.tags = split(tags, ',');
     if (model::is_managed(lv))
       managed.insert(group + name);
     else if (role.starts_with("public"))

@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "lib/base/files.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/unique_c.hpp"
 #include "lvmd/lvm/state/device_probe.hpp"
 #include "lvmd/model/device_filter.hpp"
@@ -32,12 +33,6 @@ constexpr std::string_view kDefaultFilter = R"(["a|.*|"])";
 constexpr std::array<std::string_view, 5> kVirtualIds{"loop_file", "lvmlv_uuid", "crypt_uuid",
                                                       "md_uuid", "mpath_uuid"};
 constexpr const char* kCopy = "/run/lvmd/lvm-XXXXXX";
-
-std::string whole(const std::filesystem::path& path) {
-  std::ostringstream text;
-  text << std::ifstream{path}.rdbuf();
-  return text.str();
-}
 
 std::vector<std::string> strings_in(const std::string& value) {
   std::vector<std::string> strings;
@@ -81,8 +76,8 @@ std::string entry_field(const std::string& line, std::string_view key) {
 
 // The id of the PV that udev has found on the device, without hyphens.
 std::string pv_id_on(const HostDevice& device) {
-  std::string id =
-      setting_in(whole("/run/udev/data/b" + first_line(device.directory / "dev")), "E:ID_FS_UUID");
+  std::string id = setting_in(read_text("/run/udev/data/b" + first_line(device.directory / "dev")),
+                              "E:ID_FS_UUID");
   std::erase(id, '-');
   return id;
 }
@@ -183,7 +178,7 @@ std::vector<std::string> exposed_devices(const std::vector<HostDevice>& devices,
   std::vector<std::string> exposed;
   if (!file) exposed = exposed_kinds(devices, configuration);
   if (!exposed.empty()) return exposed;
-  const std::string entries = file ? devices_file_without(whole(*file), {}, {}) : "";
+  const std::string entries = file ? devices_file_without(read_text(*file), {}, {}) : "";
   const bool scans_volumes = setting_in(configuration, "scan_lvs") != "0";
   NamesByNumber names;
   for (const std::string& directory : strings_in(setting_in(configuration, "scan")))
@@ -248,9 +243,8 @@ std::string restrict_devices_file(const std::string& text, const std::vector<Hos
     if (const std::string pv = pv_id_on(device); search && !pv.empty())
       nodes_by_pv.emplace(pv, device.node);
   }
-  std::istringstream lines{text};
   std::string kept;
-  for (std::string line; std::getline(lines, line);) {
+  for (std::string& line : split(text)) {
     const std::string type = entry_field(line, "IDTYPE=");
     const std::string name = entry_field(line, "IDNAME=");
     const std::string pv = entry_field(line, "PVID=");
@@ -280,9 +274,8 @@ std::string devices_file_without(const std::string& text, const std::vector<std:
         return true;
     return false;
   };
-  std::istringstream lines{text};
   std::string kept;
-  for (std::string line; std::getline(lines, line);)
+  for (const std::string& line : split(text))
     if (!is_of(line, "DEVNAME=", paths) && !is_of(line, "IDNAME=", paths) &&
         !is_of(line, "IDNAME=", ids))
       kept += line + '\n';
@@ -329,7 +322,7 @@ Result<HiddenDevices> HiddenDevices::all_but(const std::vector<HostDevice>& devi
   }
   const bool search = without_quotes(setting_in(configuration, "search_for_devnames")) != "none";
   const std::string text =
-      devices_file_without(restrict_devices_file(whole(*file), devices, search), paths, ids);
+      devices_file_without(restrict_devices_file(read_text(*file), devices, search), paths, ids);
   RETURN_IF_ERROR(hidden.copy_configuration(file->filename(), text));
   // LVM would search all devices for the PV of an entry that matches none.
   hidden.settings_ = R"(devices{hints="none"}devices{search_for_devnames="none"})";

@@ -13,6 +13,7 @@
 #include "lib/base/parse_number.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/base/run_program.hpp"
+#include "lib/base/split.hpp"
 #include "lvmd/lvm/state/group_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/model/device_filter.hpp"
@@ -223,8 +224,7 @@ Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
 Result<model::VgAccess> parse_access(const ProgramOutput& printed, std::string_view volume_group) {
   model::VgAccess access;
   std::map<std::string, std::string> device_by_pv;
-  std::istringstream lines{printed.out};
-  for (std::string line; std::getline(lines, line);) {
+  for (const std::string& line : split(printed.out)) {
     std::istringstream fields{line};
     // Device names, ids and system IDs contain no blanks.
     std::string device;
@@ -242,8 +242,7 @@ Result<model::VgAccess> parse_access(const ProgramOutput& printed, std::string_v
   // of the group, so LVM would not detect the duplicate and refuse a change there.
   constexpr std::string_view kNotUsed = "Not using device ";
   constexpr std::string_view kForPv = " for PV ";
-  std::istringstream warnings{printed.errors};
-  for (std::string line; std::getline(warnings, line);) {
+  for (const std::string& line : split(printed.errors)) {
     const std::size_t at = line.find(kNotUsed);
     const std::size_t pv = at == std::string::npos ? at : line.find(kForPv, at);
     if (pv == std::string::npos) continue;

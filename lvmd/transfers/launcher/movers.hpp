@@ -3,12 +3,10 @@
 // lvmd-mover process for it. A restarted supervisor needs no state other than the records.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <filesystem>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <set>
 #include <span>
 #include <string>

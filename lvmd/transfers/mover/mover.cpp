@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/transfers/mover/restic.hpp"
@@ -27,18 +28,6 @@ constexpr int kSeals = F_SEAL_WRITE | F_SEAL_SHRINK | F_SEAL_GROW;
 // Certificates are the largest part of a job.
 constexpr off_t kMaxJob = off_t{4} << 20;
 
-Status read_all(int fd, std::string& bytes) {
-  for (std::size_t done = 0; done < bytes.size();) {
-    const ssize_t count =
-        ::pread(fd, bytes.data() + done, bytes.size() - done, static_cast<off_t>(done));
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return fail_errno(errno, "read the job");
-    if (count == 0) return fail(Code::kFailedPrecondition, "the job file is truncated");
-    done += static_cast<std::size_t>(count);
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<internal::MoverJob> read_job(int fd) {
@@ -48,12 +37,11 @@ Result<internal::MoverJob> read_job(int fd) {
   struct stat status{};
   if (::fstat(fd, &status) != 0) return fail_errno(errno, "stat the job file");
   if (status.st_size > kMaxJob) return fail(Code::kFailedPrecondition, "the job file is too large");
-  std::string bytes(static_cast<std::size_t>(status.st_size), '\0');
-  const auto read = read_all(fd, bytes);
+  ASSIGN_OR_RETURN(auto bytes,
+                   read_at(fd, 0, static_cast<std::size_t>(status.st_size), "read the job"));
   internal::MoverJob job;
-  const bool parsed = read && job.ParseFromString(bytes);
+  const bool parsed = job.ParseFromString(bytes);
   ::explicit_bzero(bytes.data(), bytes.size());
-  RETURN_IF_ERROR(read);
   if (!parsed) return fail(Code::kFailedPrecondition, "cannot parse the job file");
   RETURN_IF_ERROR(ipc::check_version(job.settings().version()));
   RETURN_IF_ERROR(transfers::check_job(job));

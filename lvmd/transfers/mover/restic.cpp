@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -15,7 +14,7 @@
 #include <system_error>
 
 #include "lib/base/files.hpp"
-#include "lib/base/line_splitter.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/transfers/record/location.hpp"

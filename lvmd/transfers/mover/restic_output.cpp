@@ -6,6 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/base/split.hpp"
+
 namespace lvmd::transfers::mover {
 namespace {
 
@@ -117,12 +119,8 @@ Result<RepositoryLock> parse_lock(std::string_view text) {
 }
 
 std::vector<std::string> parse_ids(std::string_view text) {
-  std::vector<std::string> ids;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    if (is_id(text.substr(0, end))) ids.emplace_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+  std::vector<std::string> ids = split(text);
+  std::erase_if(ids, [](const std::string& line) { return !is_id(line); });
   return ids;
 }
 

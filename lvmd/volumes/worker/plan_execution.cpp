@@ -3,7 +3,6 @@
 #include <sys/sysmacros.h>
 
 #include <algorithm>
-#include <functional>
 #include <type_traits>
 #include <utility>
 

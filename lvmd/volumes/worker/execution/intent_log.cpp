@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <fstream>
 #include <iterator>
 #include <system_error>
 
@@ -56,9 +55,7 @@ Status IntentLog::read(const fs::path& directory) {
   for (; !error && entry != fs::directory_iterator{}; entry.increment(error)) {
     const std::string name = entry->path().filename().string();
     if (name == kUnfinishedIntent) continue;
-    std::ifstream file{entry->path()};
-    const std::string text{std::istreambuf_iterator<char>{file}, {}};
-    auto intent = intent_from_text(text);
+    auto intent = intent_from_text(read_text(entry->path()));
     const bool in_place = intent && intent->volume == name && path_of(name).empty() &&
                           directory == (intent->hides_volume() ? new_ : existing_);
     if (intent && !in_place)

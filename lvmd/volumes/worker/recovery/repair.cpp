@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <fstream>
-#include <iterator>
 #include <map>
 #include <utility>
 
+#include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/model/erasure.hpp"
@@ -21,9 +21,7 @@
 namespace lvmd::volumes::worker {
 
 bool BootFlag::is_set(std::string_view subject) const {
-  std::ifstream file{file_};
-  const std::string text{std::istreambuf_iterator<char>{file}, {}};
-  return text == text_for(subject);
+  return read_text(file_) == text_for(subject);
 }
 
 Status BootFlag::set(std::string_view subject) const {

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "lib/base/line_splitter.hpp"
+#include "lib/base/split.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/object_json.hpp"
 #include "lib/kube/reflector.hpp"

@@ -1,4 +1,4 @@
-// Splits a stream that arrives in chunks into lines.
+// Splits texts and streams into lines.
 #pragma once
 
 #include <string>
@@ -8,6 +8,15 @@
 
 namespace lvmd {
 
+// Keeps empty parts. A separator at the end of the text does not begin another part.
+[[nodiscard]] inline std::vector<std::string> split(std::string_view text, char separator = '\n') {
+  std::vector<std::string> parts;
+  for (std::size_t at = 0; at < text.size(); at += parts.back().size() + 1)
+    parts.emplace_back(text.substr(at, text.find(separator, at) - at));
+  return parts;
+}
+
+// For a stream that arrives in chunks.
 class LineSplitter {
  public:
   // Returns the non-empty lines that `piece` completes, without their newlines.
