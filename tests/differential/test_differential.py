@@ -12,6 +12,8 @@ import random
 import unittest
 from pathlib import Path
 
+import pytest
+
 from tools.testbed import paths
 from tools.testbed.go import build as go_tools
 from tools.testbed.vm import Machine, ensure_snapshot
@@ -22,6 +24,8 @@ from .probes import PROBES
 from .random_steps import steps as random_steps
 from .fixture import Fixture
 from .table import STEPS
+
+pytestmark = pytest.mark.long
 
 _RANDOM_CALLS = 25
 

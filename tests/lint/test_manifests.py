@@ -1,4 +1,4 @@
-"""The plain manifests agree with the chart. The part `long-chart` checks that with Helm."""
+"""The plain manifests agree with the chart. The suite `long-packaging` checks that with Helm."""
 
 import re
 

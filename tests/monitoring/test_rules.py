@@ -6,10 +6,13 @@ import re
 import subprocess
 import unittest
 
+import pytest
 import yaml
 
 from tests.lint import interface
 from tools.testbed.paths import ROOT
+
+pytestmark = pytest.mark.long
 
 _RULES = ROOT / "packaging/monitoring/alerts.yaml"
 _CASES = ROOT / "tests/monitoring/alert_cases.yaml"

@@ -20,6 +20,7 @@ from tools.testbed.paths import LOGS, ROOT
 from tools.testbed.progress import Progress
 from tools.testbed.vm import hosts
 
+from . import record
 from .results import Result, case_name, read_junit
 from .suites import Part, Suite
 
@@ -39,6 +40,8 @@ class Runner:
 
     progress: Progress
     pattern: str = ""
+    record_file: Path | None = None
+    commit: str = field(default_factory=record.current_commit)
     _made: set[object] = field(default_factory=set)
     _making: threading.Lock = field(default_factory=threading.Lock)
 
@@ -48,8 +51,9 @@ class Runner:
         begin = time.monotonic()
         result = Result(part.name)
         try:
-            if self.pattern and not self.listed(part):
+            if (self.pattern or part.is_subset) and not self.listed(part):
                 return result
+            self._invalidate(part)
             self._make(part)
             self.prepare(part)
             self._run(part, result)
@@ -81,6 +85,14 @@ class Runner:
         for program in part.needs:
             vm_session.go_program(program, self.progress)
 
+    def _invalidate(self, part: Part) -> None:
+        """If this run fails to build, crashes or hangs, no earlier success may stand for it."""
+        if self.record_file:
+            paths = part.paths()
+            for entry in record.read(self.record_file).values():
+                if entry.part == part.name and entry.path in paths and entry.passed:
+                    record.append(self.record_file, entry._replace(passed=0, failed=1))
+
     def _make(self, part: Part) -> None:
         """Builds and installs what the part needs, once, because other parts may use the result."""
         install = vm_session.install_tree if "vm" in part.groups else build.install_tree
@@ -107,6 +119,8 @@ class Runner:
                         f"--limit={limit}", *part.paths())
         if self.pattern:
             words += ["-k", self.pattern]
+        if self.record_file:
+            words += [f"--record={self.record_file}", f"--commit={self.commit}"]
         with self.progress.step(f"suite {part.name}"), log.open("wb") as output:
             code = _ended(subprocess.Popen(words, cwd=ROOT, env=_environment(part), stdout=output,
                                            stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT),

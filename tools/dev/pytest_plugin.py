@@ -1,11 +1,13 @@
 """The plugin of `./dev test` for pytest: Catch2 programs and fuzzers as test cases, the time limit
-of a suite, and failures for skipped test cases."""
+of a suite, failures for skipped test cases, and the record of each file."""
 
 from __future__ import annotations
 
 import os
 import signal
 import subprocess
+import time
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -13,9 +15,9 @@ from typing import Any
 import pytest
 
 from tools.testbed import process
-from tools.testbed.paths import BUILD, CACHE, ROOT
+from tools.testbed.paths import BUILD, CACHE, ROOT, SUITE
 
-from . import catch2
+from . import catch2, record
 from .results import case_name
 
 _FUZZ_SECONDS = 20
@@ -29,6 +31,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
                     help="seconds that one Catch2 program may take")
     group.addoption("--tag", default="", metavar="TAG",
                     help="of a Catch2 program run only the test cases with this tag")
+    group.addoption("--record", type=Path, metavar="FILE", help="append the result of each file")
+    group.addoption("--commit", default="", help="the commit to name in the record")
 
 
 def pytest_sessionstart() -> None:
@@ -51,11 +55,50 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Col
     return None
 
 
+@pytest.hookimpl(tryfirst=True)  # before -m selects the cases
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         item.user_properties.append(("case", case_name(item.nodeid)))
+        if item.path.name.startswith("long_"):
+            item.add_marker(pytest.mark.long)
         if isinstance(item, catch2.TestCase):
             item.add_marker(pytest.mark.timeout(0))  # its program has a limit
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    if session.config.option.record and session.items and not session.testsfailed:
+        session.config.pluginmanager.register(Recorder(session))
+
+
+class Recorder:
+    """Records a file as soon as one of its cases has failed, and when its last case has ended. An
+    interruption therefore costs only the current file."""
+
+    def __init__(self, session: pytest.Session) -> None:
+        self._options = session.config.option
+        self._cases = Counter(item.nodeid.partition("::")[0] for item in session.items)
+        self._ended: Counter[str] = Counter()
+        self._seconds: Counter[str] = Counter()
+        self._failed: set[str] = set()
+        self._since = time.monotonic()
+        for path in set(session.config.args) - set(self._cases):
+            self._write(path)  # It has only cases of another suite.
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        path, now = report.nodeid.partition("::")[0], time.monotonic()
+        self._seconds[path] += now - self._since
+        self._since = now
+        self._ended[path] += report.when == "teardown"
+        if report.failed:
+            self._failed.add(report.nodeid)
+        if report.failed or self._ended[path] == self._cases[path]:
+            self._write(path)
+
+    def _write(self, path: str) -> None:
+        failed = sum(case.startswith(f"{path}::") for case in self._failed)
+        record.append(self._options.record, record.Entry(
+            SUITE, path, max(self._ended[path] - failed, 0), failed,
+            round(self._seconds[path] / 60, 2), self._options.commit))
 
 
 def pytest_runtest_protocol(item: pytest.Item) -> bool | None:

@@ -1,13 +1,13 @@
 """The suites of `./dev test`, in the order in which they run.
 
-To add cases, add a file that a pattern below matches. To add a suite, add an entry to SUITES; a
-suite that cannot run counts as failed, so add it with its first cases. Cases that take many minutes
-are parts of LONG, which runs on demand.
+To add cases, add a file that a pattern below matches. A case with the mark `long`, which every case
+of a file long_*.py has, runs in one of the suites LONG and not in CI.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from pathlib import Path
 
 from tools.testbed.build import ADDRESS, FUZZ, GCC, THREAD, Variant
 from tools.testbed.errors import DevError
@@ -28,7 +28,7 @@ class Part:
     """Package groups of `./dev setup`. With `build`, the project is first built and installed into
     a directory; with `vm`, so are the other programs of the VM."""
     needs: tuple[str, ...] = ()
-    """Go programs that the cases use."""
+    """Go programs to build before the time limit begins. A case builds any other when it needs it."""
     program: str = ""
     """Instead of files: a Catch2 program below the build directory. With the group `vm` it runs in
     a VM, where it is installed."""
@@ -41,6 +41,12 @@ class Part:
     processors: int = 2
     """The processors of a VM that `tests/e2e` or `tests/cluster` starts. Other VMs have two. One takes
     less time (ADR 15)."""
+    estimate: float = 2
+    """The usual minutes of one of its files on two CPUs without KVM, until a run is recorded."""
+    only: tuple[str, ...] = ()
+    """If set, the paths to run: some of those that `files` matches."""
+    is_subset: bool = False
+    """True if files were left out, so the others may have only cases of another suite."""
 
     @property
     def node(self) -> bool:
@@ -50,6 +56,8 @@ class Part:
     def paths(self, listing: bool = False) -> list[str]:
         """The paths that pytest collects, relative to the repository's root. To list cases, the
         default build is sufficient. Raises DevError if there is no path."""
+        if self.only and not self.program:
+            return list(self.only)
         if self.program:
             path = (GCC if listing else self.variant).directory / self.program
             if "vm" in self.groups and not listing:
@@ -63,6 +71,16 @@ class Part:
         if not found:
             raise DevError(f"part {self.name}: there is no {' or '.join(self.files)}")
         return sorted(found)
+
+    def runs(self) -> list[Part]:
+        """Each file long_*.py has its own fixture, so it becomes a part of its own, such as
+        cluster-swap. The other files stay together, because they share VMs."""
+        paths = self.paths()
+        own = [Path(path) for path in paths if Path(path).name.startswith("long_")]
+        rest = tuple(path for path in paths if Path(path) not in own)
+        return [replace(self, only=rest)] * bool(rest) + [
+            replace(self, name=f"{path.parent.name}-{path.stem.removeprefix('long_')}",
+                    only=(str(path),)) for path in own]
 
 
 def _matches(*patterns: str) -> set[str]:
@@ -99,89 +117,84 @@ CLUSTER = Suite("cluster", (
 ), side_by_side=True)
 
 SUITES = (
-    Suite("lint", (Part("lint", ("tests/lint/test_*.py",), groups=("lint",)),)),
+    Suite("lint", (Part("lint", ("tests/lint/test_*.py",), groups=("lint",), estimate=0.05),)),
     Suite("unit", (
         Part("unit", program=_UNIT, groups=_BUILD),
         Part("unit-python", (
             "tests/system/*/test_*.py", "tests/differential/test_*.py", "tests/torture/test_*.py",
-            "tools/**/test_*.py", "tests/cluster/test_mounts.py")),
+            "tools/**/test_*.py", "tests/cluster/test_mounts.py"), estimate=0.05),
     )),
-    Suite("lint-built", (Part("lint-built", ("tests/lint/built/test_*.py",), groups=_BUILD),)),
+    Suite("lint-built", (Part("lint-built", ("tests/lint/built/test_*.py",), groups=_BUILD,
+                              estimate=0.1),)),
     Suite("rpc", (Part("rpc", program=_RPC, groups=_BUILD),)),
     Suite("system", (
-        Part("system", program=_SYSTEM, minutes=60, groups=_VM),
-        Part("system-node", ("tests/system/test_*.py",), 50, _VM),
+        Part("system", program=_SYSTEM, minutes=60, groups=_VM, estimate=12),
+        Part("system-node", ("tests/system/test_*.py",), 50, _VM, estimate=1),
         Part("system-debian13", ("tests/system/test_life_cycle.py",), 10, _VM, host="debian13"),
     ), side_by_side=True),
     Suite("e2e", (
-        Part("e2e", ("tests/e2e/test_*.py",), 50, _E2E, needs=_KUBERNETES, processors=1),
+        Part("e2e", ("tests/e2e/test_*.py",), 50, _E2E, needs=_KUBERNETES, processors=1,
+             estimate=0.5),
     ), side_by_side=True),
     CLUSTER,
 )
 
-LONG = Suite("long", (
-    Part("long-vm", ("tools/testbed/vm/test_machine.py",), 10, ("vm",)),
-    Part("long-external", program=_EXTERNAL, minutes=20, groups=_VM),
-    Part("long-node", ("tools/testbed/vm/long_*.py", "tests/system/long_*.py"), 60, _VM,
-         needs=_STORES),
-    Part("long-setups", ("tests/system/long_setups*.py",), 60, _VM),
-    Part("long-attributes", ("tests/system/long_attributes*.py",), 150, _VM),
-    Part("long-guides", ("tests/system/long_guides.py",), 60, _VM),
-    Part("long-lvmctl", ("tests/system/long_lvmctl*.py",), 75, (*_VM, "shells"), needs=_STORES),
-    Part("long-packages", ("tests/system/long_packages.py",), 240, ("vm", "e2e", "package"),
-         needs=("topolvm-lvmd",)),
-    Part("long-hostile", ("tests/system/long_hostile.py",), 60, _VM),
-    Part("long-hostile-cluster", ("tests/cluster/long_hostile.py",), 40, _E2E,
-         needs=(*_CLUSTER, "rest-server")),
-    # It is short, but Debian 12 starts a server with the package of promtool.
-    Part("long-alerts", ("tests/monitoring/test_*.py",), groups=("alerts",)),
-    Part("long-monitoring", ("tests/monitoring/long_*.py",), 20, (*_VM, "prometheus")),
-    Part("long-recovery", ("tests/system/long_recovery.py",), 90, _VM),
-    Part("long-transfers", ("tests/system/long_transfer*.py", "tests/system/long_stores.py"), 240,
-         _VM, needs=_STORES),
-    Part("long-torture", ("tests/torture/long_*.py",), 90, _VM),
-    Part("long-node-variations", ("tests/system/test_*.py",), 150, _VM, needs=_STORES, tag="long"),
-    Part("long-e2e-variations", ("tests/e2e/test_*.py",), 80, _E2E, needs=_KUBERNETES, tag="long"),
-    Part("long-cluster-variations", ("tests/cluster/test_*.py",), 70, _E2E, needs=_CLUSTER,
-         tag="long"),
-    Part("long-e2e", ("tests/e2e/long_*.py",), 30, _E2E, needs=_KUBERNETES),
-    Part("long-cluster", tuple(
-        f"tests/cluster/long_{name}.py" for name in ("kills", "many", "reboot")), 60, _E2E,
-        needs=_CLUSTER),
-    Part("long-cluster-recovery", ("tests/cluster/long_recovery.py",), 60, _E2E, needs=_CLUSTER),
-    Part("long-attach", ("tests/cluster/long_attach.py",), 15, _E2E,
-         needs=(*_CLUSTER, "csi-attacher")),
-    Part("long-attributes-cluster", ("tests/cluster/long_attributes.py",), 30, _E2E,
-         needs=_CLUSTER),
-    Part("long-pods", ("tests/cluster/long_pods.py",), 60, _E2E,
-         needs=(*_CLUSTER, "csi-attacher")),
-    Part("long-chart", ("tests/chart/long_*.py",), 30, ("e2e", "chart", "push"), needs=_KUBERNETES),
-    Part("long-helm", ("tests/cluster/long_helm.py",), 90, ("vm", "e2e", "package"), needs=_CLUSTER),
-    Part("long-swap", ("tests/cluster/long_swap.py",), 20, _E2E,
-         needs=(*_CLUSTER, "hypertopolvm", "driver-registrar")),
-    Part("long-sanity", ("tests/cluster/long_sanity.py",), 40, _E2E,
-         needs=(*_KUBERNETES, "csi-sanity")),
-    Part("long-sanity-topolvm", ("tests/cluster/long_sanity_topolvm.py",), 40, _E2E,
-         needs=(*_KUBERNETES, "csi-sanity", "hypertopolvm")),
-    Part("long-two-nodes",
-         ("tests/cluster/long_two_nodes.py", "tests/cluster/long_lost_node.py"), 45, _E2E,
-         needs=(*_CLUSTER, "rest-server")),
-    Part("long-simulated", ("tests/cluster/long_simulated.py",), 30, ("build", "e2e"),
-         needs=(*_KUBERNETES, "kube-controller-manager", "kube-scheduler", *_SIDECARS)),
-    Part("fuzz", ("tests/fuzz/fuzz_*.cpp",), 10, _BUILD, variant=FUZZ),
-    Part("asan-unit", program=_UNIT, minutes=15, groups=_BUILD, variant=ADDRESS),
-    Part("asan-rpc", program=_RPC, minutes=15, groups=_BUILD, variant=ADDRESS),
-    Part("tsan-server", program=_UNIT, minutes=15, groups=_BUILD, tag="server", variant=THREAD),
-    Part("tsan-reconciler", program=_UNIT, minutes=15, groups=_BUILD, tag="reconciler",
-         variant=THREAD),
-    Part("tsan-rpc", program=_RPC, minutes=20, groups=_BUILD, variant=THREAD),
-    Part("long-system", program=_SYSTEM, minutes=120, groups=_VM, tag="long"),
-    Part("long-differential", ("tests/differential/test_differential.py",), 25, _E2E,
-         needs=("topolvm-lvmd",)),
-    Part("long-external-storage", ("tests/cluster/long_external_storage.py",), 150, _E2E,
-         needs=(*_CLUSTER, "storage-e2e", "agnhost", "ginkgo")),
-))
 
-ALL = (*SUITES, LONG)
+def _long(name: str, files: str, minutes: float, estimate: float, groups: tuple[str, ...],
+          needs: tuple[str, ...] = ()) -> Part:
+    return Part(name, tuple(files.split()), minutes, groups, needs, tag="long", estimate=estimate)
+
+
+_PACKAGE = ("vm", "e2e", "package")
+LONG = (
+    Suite("long-system", (
+        Part("system-long", program=_SYSTEM, minutes=120, groups=_VM, tag="long", estimate=40),
+        Part("system-external", program=_EXTERNAL, minutes=30, groups=_VM, estimate=8),
+        _long("system-variations", "tests/system/test_*.py tests/system/long_*.py", 240, 12,
+              (*_VM, "shells"), _STORES),
+        _long("vm", "tools/testbed/vm/test_*.py tools/testbed/vm/long_*.py", 20, 1, ("vm",)),
+    ), side_by_side=True),
+    Suite("long-e2e", (
+        _long("e2e-variations", "tests/e2e/test_*.py tests/e2e/long_*.py", 80, 1.2, _E2E,
+              _KUBERNETES),
+    ), side_by_side=True),
+    Suite("long-cluster", (
+        _long("cluster-variations", "tests/cluster/test_*.py tests/cluster/long_*.py", 150, 12,
+              _E2E, _CLUSTER),
+    ), side_by_side=True),
+    # The programs of others have timeouts that a second VM makes them miss.
+    Suite("long-conformance", (
+        _long("differential", "tests/differential/test_differential.py", 25, 8, _E2E,
+              ("topolvm-lvmd",)),
+        _long("sanity", "tests/cluster/long_sanity*.py tests/cluster/long_swap.py", 60, 15, _E2E,
+              (*_CLUSTER, "csi-sanity", "hypertopolvm")),
+        _long("external-storage", "tests/cluster/long_external_storage.py", 150, 60, _E2E,
+              (*_CLUSTER, "storage-e2e", "agnhost", "ginkgo")),
+    )),
+    # These cases compile the packages.
+    Suite("long-packaging", (
+        _long("chart", "tests/chart/long_*.py", 30, 3, ("e2e", "chart", "push"), _KUBERNETES),
+        _long("packages", "tests/system/long_packages.py", 240, 80, _PACKAGE, ("topolvm-lvmd",)),
+        _long("helm", "tests/cluster/long_helm.py", 90, 25, _PACKAGE, _CLUSTER),
+    )),
+    Suite("long-torture", (_long("torture", "tests/torture/long_*.py", 90, 20, _VM),),
+          side_by_side=True),
+    # Debian 12 starts a server with the package of promtool, so even the short cases are here.
+    Suite("long-monitoring", (
+        _long("alerts", "tests/monitoring/test_*.py", 5, 0.5, ("alerts",)),
+        _long("prometheus", "tests/monitoring/long_*.py", 20, 5, (*_VM, "prometheus")),
+    ), side_by_side=True),
+    Suite("long-sanitizers", (
+        Part("asan-unit", program=_UNIT, minutes=15, groups=_BUILD, variant=ADDRESS),
+        Part("asan-rpc", program=_RPC, minutes=15, groups=_BUILD, variant=ADDRESS),
+        Part("tsan-server", program=_UNIT, minutes=15, groups=_BUILD, tag="server", variant=THREAD),
+        Part("tsan-reconciler", program=_UNIT, minutes=15, groups=_BUILD, tag="reconciler",
+             variant=THREAD),
+        Part("tsan-rpc", program=_RPC, minutes=20, groups=_BUILD, variant=THREAD),
+        Part("fuzz", ("tests/fuzz/fuzz_*.cpp",), 10, _BUILD, variant=FUZZ, estimate=0.4),
+    )),
+)
+
+ALL = (*SUITES, *LONG)
 DEFAULT = ("lint", "unit", "lint-built", "rpc", "system")
 """The suites of `./dev test` without options. They need no Kubernetes."""

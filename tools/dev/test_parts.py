@@ -4,6 +4,7 @@ error."""
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -16,9 +17,10 @@ from unittest import mock
 from tools.testbed.paths import BUILD, ROOT
 from tools.testbed.progress import Progress
 
-from . import parts
+from . import parts, record
 from .results import Result
-from .suites import Part, Suite
+from .suites import ALL, Part, Suite
+from .tests_command import named, outstanding
 
 
 class _Quiet(Progress):
@@ -143,6 +145,36 @@ class Counting(PytestCase):
         text = "import pytest\ndef test_a(): pass\n@pytest.mark.long\ndef test_b(): pass\n"
         for tag, name in (("", "test_example.test_a"), ("long", "test_example.test_b")):
             self.assertEqual([case.name for case in self.run_part(text, tag=tag).cases], [name])
+
+
+class Resumption(unittest.TestCase):
+    def test_only_files_that_have_not_passed_run_again(self) -> None:
+        BUILD.mkdir(exist_ok=True)
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory(dir=BUILD)))
+        for name, body in zip("abcd", ("pass", "assert 0", "import os; os._exit(9)", "pass")):
+            (directory / f"test_{name}.py").write_text(f"def test_1(): pass\ndef test_2(): {body}\n")
+        part = Part("parts-example", (f"{directory.relative_to(ROOT)}/test_*.py",))
+        runner = parts.Runner(_Quiet(), record_file=directory / "record", commit="old")
+
+        def left(this_commit: bool = False) -> str:
+            [suite] = outstanding([Suite("example", (part,))], record.read(directory / "record"),
+                                  "new", this_commit)
+            return "".join(path[-4] for path in suite.parts[0].paths())
+
+        runner.run(part)
+        self.assertEqual((left(), left(this_commit=True)), ("bcd", "abcd"))
+        (directory / "test_a.py").write_text("import nowhere\n")
+        runner.run(part)
+        self.assertEqual(left(), "abcd")
+
+    def test_each_test_file_is_in_a_suite(self) -> None:
+        runs = [part for suite in named([suite.name for suite in ALL]) for part in suite.parts]
+        self.assertEqual(len({part.name for part in runs}), len(runs))
+        for file in (*ROOT.glob("t*/**/test_*.py"), *ROOT.glob("t*/**/long_*.py")):
+            tags = [part.tag for part in runs if str(file.relative_to(ROOT)) in part.only]
+            self.assertTrue(tags, file)
+            if re.search(r"(?m)^ *(@|pytestmark = )pytest.mark.long", file.read_text()):
+                self.assertIn("long", tags, file)
 
 
 class Termination(unittest.TestCase):

@@ -3,20 +3,27 @@
 from __future__ import annotations
 
 import argparse
+import itertools
+import math
+import os
 import threading
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from tools.testbed import packages
 from tools.testbed.errors import DevError
-from tools.testbed.paths import LOGS
+from tools.testbed.paths import CACHE, LOGS, ROOT
 from tools.testbed.progress import Progress
 from tools.testbed.vm import hosts
 from tools.testbed.vm_session import select_host
 
-from .parts import Runner, run_suites
+from . import record
+from .parts import Runner, count_lanes, run_suites
 from .results import Result, total
-from .suites import ALL, DEFAULT, LONG, Suite
+from .suites import ALL, DEFAULT, LONG, Part, Suite
+
+_Entries = dict[tuple[str, str], record.Entry]
 
 
 def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
@@ -28,10 +35,11 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "line, the total. A suite that cannot run counts as failed, and so does a skipped case. The "
         "exit code is 0 only if nothing failed.",
     )
+    parser.add_argument("files", nargs="*", type=Path, metavar="FILE",
+                        help="run only these Python files, with their long cases")
     parser.add_argument("--suite", action="append", metavar="NAME", default=[],
                         help=f"run only this suite or this part of one; may be repeated. Default: "
-                        f"{', '.join(DEFAULT)}. Suites: {names}. Parts of {LONG.name}: "
-                        + ", ".join(part.name for part in LONG.parts))
+                        f"{', '.join(DEFAULT)}. Suites: {names}; `long` means all of long-*")
     parser.add_argument("-k", dest="pattern", default="", metavar="EXPR",
                         help="run only cases whose name contains EXPR, or that match it: pytest's "
                         "expressions, such as 'transfer and not kill'")
@@ -39,7 +47,14 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         help="the distribution in the VM; default: this machine's. Without --suite, "
                         "runs only the suite system")
     parser.add_argument("--all", action="store_true",
-                        help=f"run every suite, including {LONG.name}, which takes hours")
+                        help="run every suite, or those of --suite, except the files that the record "
+                        "has as passed; so the same command resumes after an interruption")
+    parser.add_argument("--this-commit", action="store_true",
+                        help="with --all: also run the files that have passed at another commit")
+    parser.add_argument("--record", type=Path, default=CACHE / "test-record.tsv", metavar="FILE",
+                        help="each run without -k and --host appends its results here; default: "
+                        ".cache/test-record.tsv")
+    parser.add_argument("--dry-run", action="store_true", help="only print the expected time")
     parser.add_argument("--list", action="store_true", help="only print the names of the cases")
     parser.set_defaults(run=run)
 
@@ -48,10 +63,28 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     if arguments.host:
         select_host(arguments.host)
         arguments.suite = arguments.suite or ["system"]
-    everything = arguments.all or (arguments.list and not arguments.suite)
-    suites = list(ALL) if everything else named(arguments.suite)
+    everything = (arguments.all or arguments.list or arguments.files) and not arguments.suite
+    suites = named([suite.name for suite in ALL] if everything else arguments.suite)
+    if arguments.files:
+        wanted = {os.path.relpath(file.resolve(), ROOT) for file in arguments.files}
+        suites = _restricted(suites, lambda part, path: path in wanted)
+        if unknown := wanted - {path for _, path in _files(suites)}:
+            raise DevError(f"{min(unknown)} is not a test file of these suites")
+    is_recorded = not (arguments.pattern or arguments.host or os.environ.get(hosts.VARIABLE))
+    runner = Runner(progress, arguments.pattern,
+                    record_file=arguments.record.resolve() if is_recorded else None)
+    if not arguments.list:
+        entries = record.read(arguments.record)
+        if arguments.all and is_recorded:
+            suites = outstanding(suites, entries, runner.commit, arguments.this_commit)
+        if not suites:
+            print("nothing is left to run")
+            return 0
+        if not arguments.pattern:
+            _print_expected_time(suites, entries)
+        if arguments.dry_run:
+            return 0
     packages.ensure(*sorted({group for suite in suites for group in suite.groups}))
-    runner = Runner(progress, arguments.pattern)
     if arguments.list:
         return _list(suites, runner)
     if not arguments.pattern:  # it may select no case of a part
@@ -60,7 +93,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     for result in run_suites(suites, runner):
         report(result)
         results.append(result)
-    if not any(result.cases for result in results):
+    if (arguments.pattern or not arguments.all) and not any(result.cases for result in results):
         results.append(Result("test"))
         results[-1].fail("any case", f"no case matches '{arguments.pattern}'")
         report(results[-1])
@@ -69,14 +102,62 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
 
 def named(names: Sequence[str]) -> list[Suite]:
     """The suites or parts with these names. Without names, the default suites."""
-    suites = {suite.name: suite for suite in ALL}
-    for suite in ALL:
-        for part in suite.parts:
-            suites.setdefault(part.name, replace(suite, name=part.name, parts=(part,)))
-    unknown = [name for name in names if name not in suites]
-    if unknown:
-        raise DevError(f"there is no suite '{unknown[0]}'; the suites are: {', '.join(suites)}")
-    return [suites[name] for name in names or DEFAULT]
+    whole = [replace(suite, parts=tuple(run for part in suite.parts for run in part.runs()))
+             for suite in ALL]
+    suites = {part.name: replace(suite, name=part.name, parts=(part,))
+              for suite in whole for part in suite.parts} | {suite.name: suite for suite in whole}
+    names = [each for name in names or DEFAULT
+             for each in ([suite.name for suite in LONG] if name == "long" else [name])]
+    if unknown := [name for name in names if name not in suites]:
+        raise DevError(f"there is no suite '{unknown[0]}'; the suites are: "
+                       + ", ".join(suite.name for suite in ALL))
+    return [suites[name] for name in dict.fromkeys(names)]
+
+
+def outstanding(suites: list[Suite], entries: _Entries, commit: str,
+                this_commit: bool) -> list[Suite]:
+    """The suites without the files that have passed. Prints at which commits these passed."""
+    done = {key: entry for part, path in _files(suites)
+            if (entry := entries.get(key := (part.name, path))) and not entry.failed
+            and (entry.commit == commit or not this_commit)}
+    for each in sorted({entry.commit for entry in done.values()}):
+        passed = [entry for entry in done.values() if entry.commit == each]
+        print(f"not repeated: {sum(entry.passed for entry in passed)} cases that passed at "
+              + ("this commit" if each == commit else f"the older commit {each} (--this-commit "
+                 f"repeats them): {', '.join(dict.fromkeys(entry.part for entry in passed))}"))
+    return _restricted(suites, lambda part, path: (part.name, path) not in done)
+
+
+def _files(suites: list[Suite]) -> list[tuple[Part, str]]:
+    return [(part, path) for suite in suites for part in suite.parts for path in part.paths()]
+
+
+def _restricted(suites: list[Suite], keeps: Callable[[Part, str], bool]) -> list[Suite]:
+    def parts_of(suite: Suite) -> tuple[Part, ...]:
+        kept = (replace(part, only=tuple(path for path in part.paths() if keeps(part, path)))
+                for part in suite.parts)
+        return tuple(replace(part, is_subset=whole.is_subset or part.only != whole.only)
+                     for part, whole in zip(kept, suite.parts) if part.only)
+
+    return [replace(suite, parts=parts) for suite in suites if (parts := parts_of(suite))]
+
+
+def _print_expected_time(suites: list[Suite], entries: _Entries) -> None:
+    def minutes(part: Part) -> float:
+        return sum(entries[part.name, path].minutes if (part.name, path) in entries
+                   else part.estimate for path in part.paths())
+
+    for suite in suites:
+        files = _files([suite])
+        estimated = sum((part.name, path) not in entries for part, path in files)
+        print(f"{suite.name:17}{sum(map(minutes, suite.parts)):5.0f} min  {len(files):3} files"
+              + f", {estimated} estimated without a record" * bool(estimated))
+    whole = 0.0
+    for together, group in itertools.groupby(suites, key=lambda suite: suite.side_by_side):
+        each = [minutes(part) for suite in group for part in suite.parts]
+        whole += max(*each, sum(each) / (count_lanes() if together else 1))
+    print("expected time: {} h {} min".format(*divmod(math.ceil(whole), 60)),
+          f"without compilation, with up to {count_lanes()} VMs at a time", flush=True)
 
 
 def report(result: Result) -> None:

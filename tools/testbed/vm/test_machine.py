@@ -9,7 +9,11 @@ import time
 import unittest
 from pathlib import Path
 
+import pytest
+
 from . import CommandFailed, Machine, Snapshot, ensure_snapshot
+
+pytestmark = pytest.mark.long
 
 CACHE = Path(os.environ.get("VM_CACHE", Path(__file__).parents[3] / ".cache/vm"))
 
