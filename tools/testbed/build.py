@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import hashlib
 import json
@@ -9,6 +10,7 @@ import os
 import re
 import shutil
 import subprocess
+import threading
 from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 from pathlib import Path
@@ -94,6 +96,8 @@ def build(progress: Progress, variant: Variant = GCC) -> Path:
         if match:
             progress.status(f"compiling with {variant.compiler}: {match[1]} of {match[2]}")
 
+    if variant.name == GCC.name:
+        _list_sources(variant.directory)
     if _up_to_date(variant):
         return variant.directory
     process.logged(
@@ -101,7 +105,28 @@ def build(progress: Progress, variant: Variant = GCC) -> Path:
         ["ninja", "-C", variant.directory, *variant.targets], progress,
         log_name=f"build-{variant.name}", on_line=show, tail=80,
     )
+    if variant.name == GCC.name:  # Ninja may have run Meson again.
+        _list_sources(variant.directory)
     return variant.directory
+
+
+def _list_sources(directory: Path) -> None:
+    """Replaces the joined files in compile_commands.json with their sources, for editors, and links
+    to it from the root. Omits the options that clang refuses."""
+    database = directory / "compile_commands.json"
+    entries = []
+    for entry in json.loads(database.read_text(encoding="utf-8")):
+        joined = entry["file"]
+        sources = (re.findall(r"#include<(.*)>", (directory / joined).read_text(encoding="utf-8"))
+                   if re.search(r"-unity\d+\.cpp$", joined) else [joined])
+        command = re.sub(r" (-fpch-preprocess|-include \S+|--param=\S+)", "", entry["command"])
+        entries += [entry | {"file": source, "command": command.removesuffix(joined) + source}
+                    for source in map(os.path.normpath, sources)]
+    unfinished = database.with_suffix(f".{threading.get_native_id()}")
+    unfinished.write_text(json.dumps(entries, indent=1), encoding="utf-8")
+    unfinished.replace(database)
+    with contextlib.suppress(FileExistsError):
+        (ROOT / database.name).symlink_to(database.relative_to(ROOT))
 
 
 @dataclass(frozen=True)
