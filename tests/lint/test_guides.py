@@ -27,6 +27,11 @@ def test_the_navigation_has_every_page() -> None:
                       else str(page).removesuffix(".md") for page in _PAGES}, "edit nav in mkdocs.yml"
 
 
+def test_the_index_has_every_adr() -> None:
+    index = ROOT / "docs/internals/adr/README.md"
+    assert [adr.name for adr in index.parent.glob("0*") if adr.name not in index.read_text()] == []
+
+
 def test_each_name_has_one_block() -> None:
     names = {name for name, _ in documents.named()}
     assert names

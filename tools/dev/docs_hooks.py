@@ -29,7 +29,8 @@ def _with_directories_listed(entry: Any) -> Any:
     if isinstance(entry, dict):
         return {title: _with_directories_listed(each) for title, each in entry.items()}
     if entry.endswith("/"):
-        return [entry + page.name for page in sorted((_DOCS / entry).glob("*.md"))]
+        pages = sorted((_DOCS / entry).glob("*.md"), key=lambda page: (page.stem != "README", page))
+        return [entry + page.name for page in pages]
     return entry
 
 
