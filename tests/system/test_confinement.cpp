@@ -112,8 +112,6 @@ TEST_CASE("only root and the server can read the transfer records [P-XFER-3]", "
   CHECK(shell("setpriv --reuid nobody --clear-groups ls /run/lvmd/transfers").exit_code != 0);
 }
 
-TEST_CASE("systemd-analyze security rates lvmd.service", "[system]") {
-  const std::string report = output_of("systemd-analyze security --no-pager lvmd.service");
-  WARN(report);
-  CHECK(report.contains("Overall exposure level"));
+TEST_CASE("systemd rates the exposure of the unit at 5.0 or less", "[system]") {
+  must("systemd-analyze security --no-pager --threshold=50 lvmd.service");
 }

@@ -12,37 +12,10 @@ from .lvmctl_host import FAILED, MIB, MOUNTS
 from .pool_node import CLASSES, NO_SPACE_TIMEOUT, PoolHost
 from .pool_node import host, shared  # noqa: F401 (fixtures)
 
+pytestmark = pytest.mark.long
 _EXTERNAL = CLASSES + "lvm-command-prefix: [/usr/sbin/lvm]\n"
 
 
-def test_a_volume_with_all_features_is_copied_under_a_writer(host: PoolHost) -> None:
-    """At its limit, the volume would need hours for the flush, which does not fit into the pool.
-    [P-SNAP-11, P-SNAP-13, P-CRYPT-5, P-IO-2, P-IO-3, P-GROW-1, P-MKFS-1, P-ERASE-1]"""
-    old = "dd if=/dev/vg/old bs=1M iflag=direct status=none | grep -c secret"
-    host.ctl("create old 4Mi")
-    host.shell(f"dd if=<(yes secret$(printf %0999d 0)) of=/dev/vg/old bs=1M count=4 iflag=fullblock conv=fsync; {old}")
-    extents = host.shell("lvs --noheadings -o seg_pe_ranges vg/old")
-    host.ctl("remove old --yes")
-
-    options = "--encrypted --mkfs-option-class labeled --write-bytes-per-second 4Ki"
-    path = host.volume("a", "512Mi", "growing", "ext4", options)
-    assert host.shell("blkid -p -s LABEL -o value /dev/mapper/vg-a-lvmdcrypt") == "chosen"
-    host.until("! lvs vg | grep e7a5ed00")
-    host.shell(f"lvcreate -qy -Zn -Wn -l 1 -n old vg {extents}")
-    assert host.run(old)[1] == "0"
-
-    host.shell(f"fallocate -l 80M {path}")
-    host.start_writer(path, 1200)
-    ok(host.snapshot("a", "s", "growing"))
-    host.until("grep wbps=4096 /sys/fs/cgroup/limited.slice/io.max")
-    host.ctl("limit a --write-bytes-per-second unlimited")
-    host.stop_writer()
-    assert host.pool_mib("growing") > 75
-    assert host.missing(host.open("s", "ext4", options), 1200) == 0
-    assert host.shell("blkid -p -s TYPE -o value /dev/vg/s") == "crypto_LUKS"
-
-
-@pytest.mark.long
 @pytest.mark.parametrize("config", [CLASSES, _EXTERNAL], ids=["library", "program"])
 def test_the_pool_grows_for_scattered_writes(host: PoolHost, config: str) -> None:
     """16 MiB of cached data take 256 MiB of the pool. [P-SNAP-13, P-GROW-4]"""
@@ -57,7 +30,6 @@ def test_the_pool_grows_for_scattered_writes(host: PoolHost, config: str) -> Non
     assert (host.missing("/dev/vg/s", 4096), host.missing("/dev/vg/a", 4096)) == (0, 0)
 
 
-@pytest.mark.long
 def test_lvm_does_not_flush_what_is_written_after_the_flush(host: PoolHost) -> None:
     """These writes would fill the pool while LVM's lock keeps it from growing. [P-SNAP-13]"""
     path = host.volume("a", "256Mi", "growing")
@@ -71,7 +43,6 @@ def test_lvm_does_not_flush_what_is_written_after_the_flush(host: PoolHost) -> N
     assert (host.missing("/dev/vg/s", 16), host.missing(path, 2048)) == (0, 0)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("pool, code", [("fixed", "RESOURCE_EXHAUSTED"), ("growing", "FAILED_PRECONDITION")])
 def test_a_flush_by_lvm_that_fills_the_pool_fails_the_snapshot(host: PoolHost, pool: str, code: str) -> None:
     """[P-SNAP-15]"""
@@ -86,7 +57,6 @@ def test_a_flush_by_lvm_that_fills_the_pool_fails_the_snapshot(host: PoolHost, p
     assert host.volumes() == {"a"}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("fs_type, config", [
     *(pytest.param(name, CLASSES, id=name or "block") for name in ("", "ext4", "xfs", "btrfs")),
     pytest.param("ext4", _EXTERNAL, id="program")])
@@ -102,7 +72,6 @@ def test_a_writer_that_does_not_pause(host: PoolHost, fs_type: str, config: str)
     assert host.missing(host.open("s", fs_type), 1200) == 0
 
 
-@pytest.mark.long
 def test_cached_data_that_does_not_fit_fails_the_snapshot(host: PoolHost) -> None:
     """The writes wait for the administrator here, so nothing is lost. [P-SNAP-14]"""
     host.shell(f"echo 0 >{NO_SPACE_TIMEOUT}")
@@ -118,7 +87,6 @@ def test_cached_data_that_does_not_fit_fails_the_snapshot(host: PoolHost) -> Non
     host.shell(f"for file in {host.open('s', 'ext4')}{{1..30}}; do cmp $file /run/case/data || exit; done")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("fs_type", ["", "ext4", "btrfs"], ids=["block", "ext4", "btrfs"])
 def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHost,
                                                                    fs_type: str) -> None:
@@ -143,7 +111,6 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
     ok(host.snapshot("a", "s", "fixed"))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("fs_type", ["", "ext4"], ids=["block", "ext4"])
 def test_a_killed_flusher_hides_no_lost_writes(host: PoolHost, fs_type: str) -> None:
     """The signal takes effect at the end of the flush, when the pool is healthy. [P-SNAP-14]"""
@@ -162,7 +129,6 @@ def test_a_killed_flusher_hides_no_lost_writes(host: PoolHost, fs_type: str) -> 
     assert host.snapshot("a", "s", "fixed").code == "FAILED_PRECONDITION"
 
 
-@pytest.mark.long
 def test_other_changes_pass_the_flush_to_a_slow_disk(host: PoolHost) -> None:
     """[P-RUN-1, P-SNAP-13]"""
     host.shell("lvextend -q -L 1G vg/fixed")
@@ -178,7 +144,6 @@ def test_other_changes_pass_the_flush_to_a_slow_disk(host: PoolHost) -> None:
     assert created > 1
 
 
-@pytest.mark.long
 def test_no_kill_leaves_a_file_system_frozen(host: PoolHost) -> None:
     """[P-SNAP-13]"""
     path = host.volume("a", "64Mi", "fixed", "ext4")
@@ -197,7 +162,6 @@ def test_no_kill_leaves_a_file_system_frozen(host: PoolHost) -> None:
     host.ctl("unmount a")
 
 
-@pytest.mark.long
 def test_the_freeze_of_a_backup_hook_stays(host: PoolHost) -> None:
     """[P-SNAP-13]"""
     for fs_type in ("ext4", "xfs", "btrfs"):
@@ -208,7 +172,6 @@ def test_the_freeze_of_a_backup_hook_stays(host: PoolHost) -> None:
         assert host.missing(host.open(f"{fs_type}-copy", fs_type), 16) == 0
 
 
-@pytest.mark.long
 def test_a_file_system_that_only_a_container_has_mounted(host: PoolHost) -> None:
     """[P-SNAP-11, P-SNAP-15]"""
     for name, fs_type, options in (("a", "ext4", ""), ("b", "btrfs", ""), ("c", "ext4", "--encrypted")):

@@ -245,17 +245,18 @@ TEST_CASE(
   world.make("other");
   const auto record = directory::parse_directory_record(world.state_text("_folder.record.yaml"));
   REQUIRE(record.has_value());
-  if (record->birth_time == 0) return;  // that file system doesn't say when a directory was made
+  // Without birth times, another device and inode mean another directory.
+  const bool is_recognized = record->birth_time != 0;
   world.write_state("_folder.record.yaml",
                     directory::format_directory_record({.device = record->device + 1,
                                                         .inode = record->inode + 1,
                                                         .birth_time = record->birth_time}));
   world.restart();
-  CHECK(world.state_text("_folder.status.yaml").contains("trusted: true"));
+  CHECK(world.state_text("_folder.status.yaml").contains("trusted: true") == is_recognized);
   world.remove("data");
   world.poll();
   world.pass_time(std::chrono::seconds{60});
-  CHECK(world.removes("data"));
+  CHECK(world.removes("data") == is_recognized);
 }
 
 TEST_CASE(
