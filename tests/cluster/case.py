@@ -12,7 +12,7 @@ from tools.testbed.cluster.csi_controller import MANIFESTS
 from .mounts import Device, Mount, mounts_of
 
 GIB = 1 << 30
-_GONE_SECONDS = 90
+_GONE_SECONDS = 300
 
 
 class Case(FixtureCase):

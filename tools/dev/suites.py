@@ -166,7 +166,7 @@ LONG = (
     Suite("long-conformance", (
         _long("differential", "tests/differential/test_differential.py", 25, 8, _E2E,
               ("topolvm-lvmd",)),
-        _long("sanity", "tests/cluster/long_sanity*.py tests/cluster/long_swap.py", 60, 15, _E2E,
+        _long("sanity", "tests/cluster/long_sanity*.py tests/cluster/long_swap.py", 90, 25, _E2E,
               (*_CLUSTER, "csi-sanity", "hypertopolvm")),
         _long("external-storage", "tests/cluster/long_external_storage.py", 150, 60, _E2E,
               (*_CLUSTER, "storage-e2e", "agnhost", "ginkgo")),

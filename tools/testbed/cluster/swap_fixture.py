@@ -21,7 +21,7 @@ from .fixtures import kept, say
 from .topolvm import TopolvmController, TopolvmNode
 
 LVMD_UNITS = "lvmd-csi.socket lvmd.socket lvmd-ro.socket lvmd.service"
-_GONE_SECONDS = 60.0
+_GONE_SECONDS = 240.0
 # What kubelet logs when it deregisters a driver, and when it registers one.
 _FORGETS = rf"DeRegisterPlugin request for plugin {DRIVER}"
 _KNOWS = rf"Register new plugin with name: {DRIVER} at endpoint"
@@ -80,7 +80,11 @@ class SwapFixture(Fixture):
         """Replaces TopoLVM's controller with csi-controller."""
         self._topolvm_controller.stop()
         self._delete_capacities(topolvm.NAMESPACE)
+        # Otherwise kubelet starts the Deployment's pods before it is scaled to zero.
+        self.plane.kubectl("cordon", NODE)
         token = installation.install(self.plane, paths.CACHE / "go", self._manifests)
+        self.plane.kubectl("delete", "pods", "--all", f"--namespace={csi_controller.NAMESPACE}")
+        self.plane.kubectl("uncordon", NODE)
         if self._csi_controller is None:
             self._csi_controller = self._stack.enter_context(
                 Controller(self.plane, token, self._workdir, say))

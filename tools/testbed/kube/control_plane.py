@@ -23,7 +23,7 @@ from .servers import (
 
 # With the 150,000 objects of a benchmark, the API server needs several minutes.
 _START_SECONDS = 900.0
-_KUBECTL_SECONDS = 180.0
+_KUBECTL_SECONDS = 330.0
 _CONTROLLERS = ("kube-controller-manager", "kube-scheduler")
 
 
