@@ -133,6 +133,11 @@ class Runner:
             result.fail("any case", "the suite has no case")
         elif code != (_FAILURES if result.failures else 0) or not result.cases:
             result.fail("complete report", f"pytest ended with exit code {code}: {_end(log, lines)}")
+        if self.record_file and result.failures:
+            entries = record.read(self.record_file)
+            if all(entry and not entry.failed
+                   for entry in (entries.get((part.name, path)) for path in part.paths())):
+                self._invalidate(part)  # It failed after its last case.
 
 
 def run_suites(suites: Sequence[Suite], runner: Runner) -> Iterator[Result]:
@@ -176,7 +181,8 @@ def _reported(runner: Runner, one_of_several: bool) -> Callable[[Part], Result]:
 
 def _pytest(part: Part, *options: str) -> list[str]:
     selection = [f"--tag={part.tag}"] if part.program else ["-m", part.tag or "not long"]
-    return [sys.executable, "-m", "pytest", f"--rootdir={ROOT}", *selection, *options]
+    return ["setpriv", "--pdeathsig", "TERM", sys.executable, "-m", "pytest", f"--rootdir={ROOT}",
+            *selection, *options]
 
 
 def _environment(part: Part) -> dict[str, str]:

@@ -65,6 +65,17 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.timeout(0))  # its program has a limit
 
 
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report() -> Iterator[None]:
+    _fail_if_skipped((yield).get_result())
+
+
+def _fail_if_skipped(report: Any) -> None:
+    """A check that did not run proves nothing."""
+    if report.skipped and not hasattr(report, "wasxfail"):
+        report.outcome, report.longrepr = "failed", f"skipped: {report.longrepr[2]}"
+
+
 def pytest_collection_finish(session: pytest.Session) -> None:
     if session.config.option.record and session.items and not session.testsfailed:
         session.config.pluginmanager.register(Recorder(session))
@@ -91,6 +102,10 @@ class Recorder:
         self._ended[path] += report.when == "teardown"
         if report.failed:
             self._failed.add(report.nodeid)
+        if report.failed and report.when == "teardown" and self._ended == self._cases:
+            for each in set(self._cases) - {path}:  # It may be a fixture of any of them.
+                self._failed.add(f"{each}::teardown")
+                self._write(each)
         if report.failed or self._ended[path] == self._cases[path]:
             self._write(path)
 
@@ -108,9 +123,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> bool | None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report: Any = (yield).get_result()
-    if report.skipped and not hasattr(report, "wasxfail"):
-        # A check that did not run proves nothing.
-        report.outcome, report.longrepr = "failed", f"skipped: {report.longrepr[2]}"
+    _fail_if_skipped(report)
     if isinstance(item, catch2.TestCase) and report.when == "call":
         report.duration = item.seconds
 

@@ -6,6 +6,7 @@ run can continue on another machine. Processes append to it, and the last line f
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import subprocess
 from pathlib import Path
@@ -46,10 +47,22 @@ def append(file: Path, entry: Entry) -> None:
 
 def current_commit() -> str:
     """HEAD, followed by "+" and a hash of the changes if the working tree differs from it."""
-    def git(*words: str) -> bytes:
-        return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, check=False).stdout
+    changes = _git("diff", "HEAD") + _git("hash-object", "--", *_untracked())
+    head = _git("rev-parse", "HEAD")[:10] or "unknown"
+    return f"{head}+{hashlib.sha256(changes.encode()).hexdigest()[:6]}" if changes else head
 
-    new = git("ls-files", "-z", "--others", "--exclude-standard").decode().split("\0")[:-1]
-    changes = git("diff", "HEAD") + git("hash-object", "--", *new)
-    head = git("rev-parse", "HEAD").decode()[:10] or "unknown"
-    return f"{head}+{hashlib.sha256(changes).hexdigest()[:6]}" if changes else head
+
+@functools.cache
+def changed_since(commit: str) -> set[str]:
+    """The paths that differ from a result of `current_commit`, as far as Git knows that commit."""
+    differing = _git("diff", "--name-only", "--end-of-options", commit.partition("+")[0], "--")
+    return {*differing.splitlines(), *_untracked()}
+
+
+def _untracked() -> list[str]:
+    return _git("ls-files", "--others", "--exclude-standard", "--exclude=*.tsv").splitlines()
+
+
+def _git(*words: str) -> str:
+    return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, errors="replace",
+                          check=False).stdout

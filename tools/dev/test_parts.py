@@ -163,9 +163,14 @@ class Resumption(unittest.TestCase):
 
         runner.run(part)
         self.assertEqual((left(), left(this_commit=True)), ("bcd", "abcd"))
-        (directory / "test_a.py").write_text("import nowhere\n")
-        runner.run(part)
-        self.assertEqual(left(), "abcd")
+        for name in "bc":
+            (directory / f"test_{name}.py").unlink()
+        for text in ("pytest.importorskip('nowhere')", "atexit.register(os._exit, 9)",
+                     "@pytest.fixture(scope='session', autouse=True)\ndef f(): yield; assert 0"):
+            (directory / "test_a.py").write_text(
+                f"import atexit, os, pytest\n{text}\ndef test_1(): pass\n")
+            runner.run(part)
+            self.assertEqual(left(), "ad", text)
 
     def test_each_test_file_is_in_a_suite(self) -> None:
         runs = [part for suite in named([suite.name for suite in ALL]) for part in suite.parts]

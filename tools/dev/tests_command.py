@@ -60,6 +60,10 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
+    if arguments.record.suffix != ".tsv":
+        raise DevError(f"--record {arguments.record}: the name must end in .tsv")
+    if arguments.this_commit and not arguments.all:
+        raise DevError("--this-commit needs --all")
     if arguments.host:
         select_host(arguments.host)
         arguments.suite = arguments.suite or ["system"]
@@ -119,7 +123,8 @@ def outstanding(suites: list[Suite], entries: _Entries, commit: str,
     """The suites without the files that have passed. Prints at which commits these passed."""
     done = {key: entry for part, path in _files(suites)
             if (entry := entries.get(key := (part.name, path))) and not entry.failed
-            and (entry.commit == commit or not this_commit)}
+            and (entry.commit == commit
+                 or not (this_commit or path in record.changed_since(entry.commit)))}
     for each in sorted({entry.commit for entry in done.values()}):
         passed = [entry for entry in done.values() if entry.commit == each]
         print(f"not repeated: {sum(entry.passed for entry in passed)} cases that passed at "
