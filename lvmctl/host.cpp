@@ -88,18 +88,20 @@ bool is_same_path(const std::string& one, const std::string& other) {
   return fs::equivalent(one, other, ignored);
 }
 
+// Unlike write_durably(), this cannot leave a temporary file in /etc.
 Status create_file(const std::string& path, const std::string& text) {
   std::error_code error;
-  const fs::path absolute = fs::absolute(path, error);
-  fs::create_directories(absolute.parent_path(), error);
-  RETURN_IF_ERROR(write_durably({.path = absolute,
-                                 .temporary = fmt::format("{}#{}", path, ::getpid()),
-                                 .mode = 0644,
-                                 .replaces = false},
-                                text));
-  // Its directories may be new too.
-  const UniqueFd fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  return ::syncfs(fd.get()) == 0 ? Status{} : fail_errno(errno, path);
+  const fs::path directory = fs::absolute(path, error).parent_path();
+  fs::create_directories(directory, error);
+  const UniqueFd fd{::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0644)};
+  if (!fd) return fail_errno(errno, path);
+  RETURN_IF_ERROR(write_all(fd.get(), text, path));
+  const std::string unnamed = "/proc/self/fd/" + std::to_string(fd.get());
+  if (::fsync(fd.get()) != 0 ||
+      ::linkat(AT_FDCWD, unnamed.c_str(), AT_FDCWD, path.c_str(), AT_SYMLINK_FOLLOW) != 0 ||
+      ::syncfs(fd.get()) != 0)
+    return fail_errno(errno, path);
+  return {};
 }
 
 Result<std::optional<HostConfig>> read_config(const std::string& path) {

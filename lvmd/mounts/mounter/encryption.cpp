@@ -25,7 +25,7 @@ namespace {
 constexpr std::string_view kUnfinished = "lvmd.v1: the LUKS header is not complete";
 constexpr off_t kUnfinishedOffset = kLuksHeaderBytes + filesystem::kBlankPrefixBytes;
 
-Status write_durably(const std::string& path, std::string_view bytes, off_t offset) {
+Status write_and_sync(const std::string& path, std::string_view bytes, off_t offset) {
   const UniqueFd fd{::open(path.c_str(), O_WRONLY | O_CLOEXEC)};
   if (!fd) return fail_errno(errno, path);
   RETURN_IF_ERROR(write_all_at(fd.get(), bytes, offset, path));
@@ -55,15 +55,15 @@ Status remove_mapping(const devmapper::CryptMapping& mapping, std::string_view v
 
 Status format(const OpenVolume& lv, const internal::VolumeDevice& device,
               std::string_view passphrase) {
-  RETURN_IF_ERROR(write_durably(lv.path, kUnfinished, kUnfinishedOffset));
+  RETURN_IF_ERROR(write_and_sync(lv.path, kUnfinished, kUnfinishedOffset));
   failpoint("mounter.marked");
   RETURN_IF_ERROR(LuksHeader{lv}.format_and_activate(
       model::mapping_name(device.volume_group(), device.name()), passphrase));
   failpoint("mounter.mapped");
   // Unwritten blocks read as noise, and only a blank volume gets a file system.
   ASSIGN_OR_RETURN(const auto plain, open_volume(device));
-  RETURN_IF_ERROR(write_durably(plain.path, std::string(filesystem::kBlankPrefixBytes, '\0'), 0));
-  return write_durably(lv.path, std::string(kUnfinished.size(), '\0'), kUnfinishedOffset);
+  RETURN_IF_ERROR(write_and_sync(plain.path, std::string(filesystem::kBlankPrefixBytes, '\0'), 0));
+  return write_and_sync(lv.path, std::string(kUnfinished.size(), '\0'), kUnfinishedOffset);
 }
 
 Result<OpenVolume> open_and_lock(const internal::VolumeDevice& device) {
