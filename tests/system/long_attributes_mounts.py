@@ -84,7 +84,8 @@ def test_a_limit_delays_no_call_and_is_back_after_each(host: AttributesHost, enc
         ok(claim.stage())
         assert "wbps=4096" in claim.limits()
     finally:
-        host.shell("pkill -CONT -x lvmd-worker")
+        # On a slow host, the supervisor has killed the silent worker by now.
+        host.run("pkill -CONT -x lvmd-worker")
     assert host.shell(f"md5sum <{claim.staging}/file2") == written
 
 
