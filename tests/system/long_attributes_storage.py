@@ -172,6 +172,16 @@ def test_a_restore_uses_the_options(host: AttributesHost) -> None:
     assert host.shell("blkid -p -s LABEL -o value /dev/vg/r") == "chosen"
 
 
+def test_a_restore_uses_reloaded_options(host: AttributesHost) -> None:
+    """[P-MKFS-2]"""
+    host.fill("a")
+    backup = host.json(f"backup a {repository('plain')}")["id"]
+    with host.configured(CLASSES):
+        host.shell("sed -i s/chosen/reloaded/g /etc/topolvm/lvmd.yaml && systemctl reload lvmd")
+        host.ctl(f"restore {backup} r {repository('plain')} --mkfs-option-class labeled")
+    assert host.shell("blkid -p -s LABEL -o value /dev/vg/r") == "reloaded"
+
+
 def test_bad_mkfs_options_are_errors(host: AttributesHost) -> None:
     """[P-MKFS-2]"""
     host.refuses("create a 8Mi --mkfs-option-class none", USAGE, "none")
