@@ -36,6 +36,8 @@ nav:
           - guides/attaching.md
       - On a host:
           - guides/add-disk.md
+          - guides/replace-disk.md
+          - guides/repair.md
           - guides/full-pool.md
           - guides/backup-volumes.md
           - guides/restore-on-new-host.md

@@ -30,7 +30,9 @@ struct SetupOptions {
   bool kubernetes = false;
   std::string kubelet_root;
   std::string node_name;
-  bool dry_run = false;
+  bool mirror = false;
+  // Set by `disk replace`, which may create a lost volume group again.
+  bool is_replacement = false;
 };
 
 struct ExportOptions {
@@ -54,6 +56,7 @@ struct Options {
   Format format = Format::kTable;
   bool yes = false;
   bool force = false;
+  bool dry_run = false;
 
   // An existing volume, and the name of a new one.
   std::string volume;
@@ -76,6 +79,10 @@ struct Options {
   std::string mode = "auto";
   bool verify = false;
 
+  std::string disk;
+  std::string new_disk;
+  bool repairs = false;
+
   bool watch = false;
   std::string bundle;
   SetupOptions setup;
@@ -89,6 +96,13 @@ struct Options {
 [[nodiscard]] Status show_status(const Options& options);
 [[nodiscard]] Status doctor(const Options& options);
 [[nodiscard]] Status setup(const Options& options);
+
+[[nodiscard]] Status list_disks(const Options& options);
+[[nodiscard]] Status resize_disk(const Options& options);
+[[nodiscard]] Status reattach_disk(const Options& options);
+[[nodiscard]] Status remove_disk(const Options& options);
+[[nodiscard]] Status repair(const Options& options);
+[[nodiscard]] Status scrub(const Options& options);
 
 [[nodiscard]] Status list_volumes(const Options& options);
 [[nodiscard]] Status describe_volume(const Options& options);

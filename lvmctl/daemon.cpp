@@ -99,8 +99,9 @@ Result<v1::DeviceClassStatus> find_class(const v1::NodeStatus& node, std::string
 }
 
 bool is_working(const v1::VolumeGroupStatus& group) {
-  return group.healthy() && std::ranges::count(group.thin_pools(), "out_of_data_space",
-                                               &v1::ThinPoolStatus::state) == 0;
+  const auto is_healthy = [](const auto& each) { return each.condition().reason().empty(); };
+  return group.healthy() && std::ranges::all_of(group.thin_pools(), is_healthy) &&
+         std::ranges::all_of(group.volumes(), is_healthy);
 }
 
 Result<Daemon> connect(const Options& options, Daemon::Access access) {

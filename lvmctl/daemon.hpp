@@ -31,7 +31,7 @@ struct Volume {
 [[nodiscard]] Result<v1::DeviceClassStatus> find_class(const v1::NodeStatus& node,
                                                        std::string_view name);
 
-// False also while a thin pool is full, which lvmd only warns of, because volumes can be removed.
+// False also while a thin pool or a volume is not healthy, which lvmd only warns of.
 [[nodiscard]] bool is_working(const v1::VolumeGroupStatus& group);
 
 // Not thread-safe. Errors say what a person can do about them.

@@ -193,12 +193,12 @@ std::string check_storage(Report& report, const HostConfig& config) {
     const LvmGroup& found = view->group;
     if (found.uuid.empty()) {
       report.error(fmt::format("LVM finds no volume group {}", name),
-                   "attach its disks, or create it with `lvmctl setup --disk DISK`");
+                   "attach its disks, replace them with `lvmctl disk replace`, or create a new "
+                   "group with `lvmctl setup --disk DISK`");
       continue;
     }
-    if (found.missing_disks != 0)
-      report.error(fmt::format("volume group {} lacks {} of its disks", name, found.missing_disks),
-                   "attach them again; `pvs` shows which ones are missing");
+    for (const LvmPv& pv : found.pvs)
+      if (pv.is_missing()) report.error(pv.condition.message, "");
     for (const std::string& pool : pools)
       if (!found.has_pool(pool))
         report.error(fmt::format("there is no thin pool {}/{}", name, pool),
@@ -267,7 +267,7 @@ std::string check_kubelet(Report& report, const HostConfig& config) {
     report.error(fmt::format("lvmd's socket is missing from {}/plugins_registry: it was deleted, "
                              "or a later mount hides it",
                              csi.kubelet_root),
-                 "run `systemctl stop lvmd lvmd-csi.socket`, and start both again");
+                 "run `systemctl restart lvmd`");
   const std::string name = csi.node_name.empty() ? host_name() : csi.node_name;
   if (!kubelet.node_name.empty() && ::strcasecmp(kubelet.node_name.c_str(), name.c_str()) != 0)
     report.error(
@@ -301,8 +301,7 @@ std::string check_daemon(Report& report, const Options& options) {
     return {};
   }
   auto daemon = connect(options, Daemon::Access::kRead);
-  const auto node =
-      daemon ? daemon->status(/*with_volumes=*/true) : std::unexpected(daemon.error());
+  const auto node = daemon ? examined_status(*daemon) : std::unexpected(daemon.error());
   if (!node) {
     if (node.error().code == Code::kUnimplemented)
       report.warn("TopoLVM's lvmd, or an older lvmd, listens on the socket", migrate);
@@ -322,12 +321,15 @@ std::string check_daemon(Report& report, const Options& options) {
     report.warn(fmt::format("lvmd {} runs, but {} is installed", node->version(), LVMD_VERSION),
                 "run `systemctl restart lvmd`");
   for (const v1::VolumeGroupStatus& each : node->volume_groups())
-    if (!is_working(each))
+    if (!is_working(each) && !each.message().empty())
       report.error(each.message(), "see the page on troubleshooting in lvmd's manual");
     else if (!each.message().empty())
       report.warn(each.message(), "");
-  for (const v1::VolumeGroupStatus& each : node->volume_groups())
+  for (const v1::VolumeGroupStatus& each : node->volume_groups()) {
+    for (const auto& [condition, names] : problems_of(each))
+      report.error(fmt::format("{}: {}", fmt::join(names, ", "), condition.second), "");
     for (const v1::VolumeStatus& volume : each.volumes()) check_volume(report, volume);
+  }
   if (const std::string users = describe_feature_users(*node); !users.empty())
     report.inform("these volumes prevent a downgrade or a return to TopoLVM: " + users);
   return fmt::format("version {} is running and healthy", node->version());

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
+#include <ranges>
 #include <span>
 
 #include "lib/base/run_program.hpp"
@@ -62,6 +63,11 @@ HostConfig config_of(const YAML::Node& document) {
     const std::string pool = text_of(member(device_class, "thin-pool"), "name");
     if (text_of(device_class, "type") == "thin" && std::ranges::count(pools, pool) == 0)
       pools.push_back(pool);
+    const auto options = member(device_class, "lvcreate-options");
+    config.classes.push_back({.volume_group = text_of(device_class, "volume-group"),
+                              .is_thin = text_of(device_class, "type") == "thin",
+                              .is_mirrored = options && YAML::Dump(*options).contains("raid1"),
+                              .erase = text_of(device_class, "erase", "none")});
   }
   return config;
 }
@@ -78,6 +84,20 @@ std::vector<std::string> kubelet_arguments(const fs::path& process) {
 }
 
 }  // namespace
+
+bool HostConfig::is_mirrored(const std::string& volume_group) const {
+  auto thick = classes | std::views::filter([&](const Class& each) {
+                 return each.volume_group == volume_group && !each.is_thin;
+               });
+  return !thick.empty() && std::ranges::all_of(thick, &Class::is_mirrored);
+}
+
+std::string HostConfig::erasure(const std::string& volume_group) const {
+  for (const char* const method : {"zero", "discard"})
+    for (const Class& each : classes)
+      if (each.volume_group == volume_group && each.erase == method) return method;
+  return {};
+}
 
 std::string lvmd_program() { return LVMD_SBINDIR "/lvmd"; }
 

@@ -25,12 +25,26 @@ struct HostConfig {
     std::string node_name;
   };
 
+  struct Class {
+    std::string volume_group;
+    bool is_thin = false;
+    // Its lvcreate-options ask for RAID 1.
+    bool is_mirrored = false;
+    std::string erase;
+  };
+
   std::string socket_path = "/run/topolvm/lvmd.sock";
   // The volume groups of the device classes, each with its thin pools.
   std::map<std::string, std::vector<std::string>> volume_groups;
   std::optional<Csi> csi;
   // Empty for the default.
   std::string restic;
+  std::vector<Class> classes;
+
+  // True if the group has a thick class, and all of those are mirrored.
+  [[nodiscard]] bool is_mirrored(const std::string& volume_group) const;
+  // The most thorough erasure that a class of the group demands: "zero", "discard" or "".
+  [[nodiscard]] std::string erasure(const std::string& volume_group) const;
 };
 
 // Returns nullopt if there is no such file.

@@ -1,10 +1,8 @@
 #include <fmt/format.h>
-#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <cctype>
 
-#include "lib/base/write_error_record.hpp"
 #include "lvmctl/usage.hpp"
 #include "lvmctl/volumes.hpp"
 
@@ -23,10 +21,15 @@ std::string content_of(const v1::VolumeStatus& volume, const Usage& usage) {
 std::string state_of(const v1::VolumeStatus& volume, const Usage& usage) {
   if (!volume.restore().empty()) return "restoring";
   if (is_temporary(volume)) return "temporary";
+  const v1::Condition& condition = volume.condition();
+  if (condition.state() == "unusable" && condition.reason() != "VolumeInactive" &&
+      usage.pool_state != "out_of_data_space")
+    return "unusable";
   if (volume.dev_major() == 0) return "inactive";
   if (usage.pool_state == "out_of_data_space") return "pool-full";
   if (!usage.pool_state.empty() && usage.pool_state != "ok") return "pool-error";
-  if (has_lost_writes(makedev(volume.dev_major(), volume.dev_minor()))) return "writes-lost";
+  if (condition.reason() == "WritesLost") return "writes-lost";
+  if (!condition.reason().empty()) return condition.state();
   return volume.read_only() ? "read-only" : "writable";
 }
 
@@ -60,6 +63,7 @@ Json volume_json(const Volume& volume, const Usage& usage) {
       object[std::string{kind.parameter}] = !(attributes.*kind.member).empty();
     else
       object[kind.field] = attributes.*kind.member;
+  object["condition"] = condition_json(status.condition());
   object["ioLimits"] = status.io_limits();
   object["mounts"] = targets_of(usage);
   object["claim"] = slash == std::string::npos
@@ -131,13 +135,15 @@ std::string details_of(const Volume& volume, const Usage& usage) {
                            {"Origin:", status.origin()},
                            {"Owner:", status.owner()},
                            {"Tags:", fmt::format("{}", fmt::join(status.tags(), ", "))}});
+  if (!status.condition().reason().empty())
+    rows.push_back({"Problem:", status.condition().message()});
   for (const Mount& mount : usage.mounts) rows.push_back({"Mounted at:", mount.target});
   if (usage.mounts.empty()) rows.push_back({"Mounted at:", ""});
   return table(std::move(rows), /*heading=*/false);
 }
 
 Status print_volume(Daemon& daemon, Format format, const client::VolumeName& name) {
-  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
+  ASSIGN_OR_RETURN(const auto node, examined_status(daemon));
   ASSIGN_OR_RETURN(const auto volume, find_volume(node, name.name, name.device_class));
   ASSIGN_OR_RETURN(const auto mounts, read_mounts());
   const auto group =
@@ -192,7 +198,7 @@ Status describe_volume(const Options& options) {
 
 Status list_volumes(const Options& options) {
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kRead));
-  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
+  ASSIGN_OR_RETURN(const auto node, examined_status(daemon));
   std::string only_group;
   if (!options.device_class.empty()) {
     ASSIGN_OR_RETURN(const auto device_class, find_class(node, options.device_class));

@@ -1,6 +1,4 @@
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,11 +21,14 @@ constexpr const char* kService = "lvmd.service";
 constexpr const char* kCsiSocket = "lvmd-csi.socket";
 constexpr const char* kCsiDropIn = "/etc/systemd/system/lvmd-csi.socket.d/paths.conf";
 
+constexpr const char* kMirrorOptions = "lvcreate-options: [--type=raid1, --mirrors=1]";
+
 // What lvmd.yaml says, or will say.
 struct Settings {
   std::string volume_group;
   std::vector<std::string> thin_pools;
   std::optional<HostConfig::Csi> csi;
+  bool mirror = false;
 };
 
 // The characters are those of lvm(8).
@@ -62,6 +63,7 @@ std::string config_yaml(const Settings& settings, std::uint64_t group_bytes) {
       "  - name: thick\n    volume-group: {}\n    default: true\n    spare-gb: {}\n"
       "    erase: zero\n",
       yaml_string(settings.volume_group), spare_gib);
+  if (settings.mirror) text += fmt::format("    {}\n", kMirrorOptions);
   for (const std::string& pool : settings.thin_pools)
     text += fmt::format(
         "  - name: thin\n    volume-group: {}\n    type: thin\n    spare-gb: 0\n    erase: zero\n"
@@ -87,7 +89,8 @@ Result<Settings> new_settings(const SetupOptions& options) {
     return fail(Code::kInvalidArgument, "--pool-size 0 means no pool: omit it or --thin-pool");
   Settings settings{.volume_group = options.volume_group.empty() ? "lvmd" : options.volume_group,
                     .thin_pools = {},
-                    .csi = {}};
+                    .csi = {},
+                    .mirror = options.mirror};
   if (options.pool_size != "0")
     settings.thin_pools = {options.thin_pool.empty() ? "pool0" : options.thin_pool};
   if (!options.kubernetes) return settings;
@@ -140,6 +143,12 @@ Result<Settings> existing_settings(const Options& all, const HostConfig& config,
     return refuse("set csi.kubelet-root");
   if (!options.node_name.empty() && options.node_name != config.csi->node_name)
     return refuse("set csi.node-name");
+  const bool is_mirrored = config.is_mirrored(group->first);
+  for (const HostConfig::Class& each : config.classes)
+    if (options.mirror && each.volume_group == group->first && !each.is_thin && !is_mirrored)
+      return refuse(
+          fmt::format("add `{}` to each thick class, run `systemctl reload lvmd` after the change",
+                      kMirrorOptions));
   return Settings{.volume_group = group->first, .thin_pools = group->second, .csi = config.csi};
 }
 
@@ -237,36 +246,15 @@ Result<std::vector<Step>> plan(const Options& options, const Settings& settings,
   return steps;
 }
 
-Status apply(const Options& options, const std::vector<Step>& steps) {
-  const bool is_text = !is_structured(options.format);
-  Json described = Json::array();
-  for (const Step& step : steps) described.push_back(step.description);
-  if (is_text) {
-    print(steps.empty() ? "Nothing needs to change.\n" : "Plan:\n");
-    for (std::size_t i = 0; i < steps.size(); ++i)
-      print(fmt::format("  {}. {}\n", i + 1, printable(steps[i].description)));
-  }
-  const bool changes = !steps.empty() && !options.setup.dry_run;
-  if (changes) RETURN_IF_ERROR(confirm(options.yes, "Make these changes?"));
-  for (std::size_t i = 0; changes && i < steps.size(); ++i) {
-    note(fmt::format("[{}/{}] {}", i + 1, steps.size(), steps[i].description));
-    RETURN_IF_ERROR(steps[i].run());
-  }
-  if (!is_text) print(serialize({{"changed", changes}, {"steps", described}}, options.format));
-  return {};
-}
-
 }  // namespace
 
 Status setup(const Options& options) {
-  if (::geteuid() != 0) return fail(Code::kPermissionDenied, "setup needs root: run it with sudo");
+  ASSIGN_OR_RETURN(const auto lock, lock_host());
   if (options.config_path != Options{}.config_path || !options.socket_path.empty())
     return fail(Code::kInvalidArgument, "lvmd.service reads {}: omit --config and --socket",
                 Options{}.config_path);
   ::umask(022);
-  const UniqueFd lock{::open("/run/lvmctl-setup.lock", O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
-  if (!lock || ::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
-    return fail(Code::kUnavailable, "another `lvmctl setup` is running: wait for its end");
+
   ASSIGN_OR_RETURN(const auto config, read_config(options.config_path));
   ASSIGN_OR_RETURN(Settings settings, new_settings(options.setup));
   if (config) {
@@ -278,7 +266,7 @@ Status setup(const Options& options) {
   RETURN_IF_ERROR(check_host(socket_path, settings));
   ASSIGN_OR_RETURN(const auto steps, plan(options, settings, config.has_value()));
   RETURN_IF_ERROR(ctl::apply(options, steps));
-  if (options.setup.dry_run) return {};
+  if (options.dry_run) return {};
   RETURN_IF_ERROR(wait_until_healthy(socket_path, settings.volume_group));
   if (is_structured(options.format)) return {};
   print("lvmd is ready. `lvmctl status` shows its space.\n");

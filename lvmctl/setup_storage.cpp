@@ -2,25 +2,23 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <linux/fs.h>
-#include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <ranges>
 #include <set>
-#include <sstream>
 
 #include "lib/base/files.hpp"
 #include "lib/base/parse_number.hpp"
-#include "lib/base/run_program.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmctl/host.hpp"
 #include "lvmctl/lvm.hpp"
+#include "lvmctl/mirrors.hpp"
+#include "lvmctl/new_disk.hpp"
 #include "lvmctl/terminal.hpp"
 
 namespace lvmd::ctl {
@@ -31,7 +29,7 @@ constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
 constexpr const char* kMetadataArea = "--metadatasize=16m";
 // What a PV needs before its first extent.
 constexpr std::uint64_t kDiskOverhead = 20 * kMiB;
-constexpr std::uint64_t kMinDiskBytes = 64 * kMiB;
+
 // lvcreate commits a pool as a small linear LV first. The tag shows that setup has made that LV.
 constexpr const char* kPoolTag = "lvmctl-setup";
 
@@ -67,95 +65,6 @@ struct Group {
   LvmGroup state;
 };
 
-// LVM's commands take no UUID, but on the devices of `view` only one volume group has the name.
-Status run_lvm(const LvmView& view, std::vector<std::string> arguments) {
-  arguments.insert(arguments.begin(), "lvm");
-  arguments.push_back("--config=" + view.settings);
-  return execute(arguments);
-}
-
-dev_t device_number(const std::string& path) {
-  struct stat status{};
-  return ::stat(path.c_str(), &status) == 0 && S_ISBLK(status.st_mode) ? status.st_rdev : 0;
-}
-
-bool is_member(const LvmGroup& group, const std::string& disk) {
-  return std::ranges::count(group.devices, device_number(disk), device_number) > 0;
-}
-
-// Describes the partitions and holders of the device, or returns "".
-std::string users_of(dev_t device) {
-  const auto sysfs = fmt::format("/sys/dev/block/{}:{}/", major(device), minor(device));
-  std::vector<std::string> found;
-  std::error_code ignored;
-  for (const auto& entry : std::filesystem::directory_iterator{sysfs, ignored})
-    if (ctl::exists(entry.path() / "partition"))
-      found.push_back("the partition " + entry.path().filename().string());
-  for (const auto& holder : std::filesystem::directory_iterator{sysfs + "holders", ignored}) {
-    const std::string name = first_line(holder.path() / "dm/name");
-    found.push_back("the holder " + (name.empty() ? holder.path().filename().string() : name));
-  }
-  return fmt::format("{}", fmt::join(found, " and "));
-}
-
-// wipefs reports every signature, also a backup GPT at the end of the disk.
-Result<std::set<std::string>> signatures_of(const std::string& disk) {
-  ASSIGN_OR_RETURN(const auto text,
-                   query({"wipefs", "--no-act", "--noheadings", "--output=TYPE", disk}));
-  std::set<std::string> types;
-  std::istringstream lines{text};
-  for (std::string type; lines >> type;) types.insert(type);
-  return types;
-}
-
-// Returns the size of a disk that may be added, or 0 if it is in the volume group already.
-Result<std::uint64_t> check_disk(const std::string& disk, const LvmView& view) {
-  const dev_t device = device_number(disk);
-  if (device == 0)
-    return fail(Code::kInvalidArgument, "--disk {} is not a block device: `lsblk` lists the disks",
-                disk);
-  if (is_member(view.group, disk)) return 0;
-  const auto refuse = [&disk](const std::string& finding, const std::string& remedy = "") {
-    return fail(Code::kFailedPrecondition, "{} {}: choose an empty disk{}", disk, finding, remedy);
-  };
-  const auto sysfs = fmt::format("/sys/dev/block/{}:{}/", major(device), minor(device));
-  if (first_line(sysfs + "dm/uuid").starts_with("LVM-")) return refuse("is a logical volume");
-  const std::uint64_t size =
-      512 * parse_number<std::uint64_t>(first_line(sysfs + "size")).value_or(0);
-  if (size == 0) return refuse("has the size 0");
-  if (!view.disks.contains(disk))
-    return refuse("lies on a volume that lvmd manages, or does not respond");
-  const LvmDisk& known = view.disks.at(disk);
-  if (!known.group.empty())
-    return refuse(
-        "belongs to volume group " + known.group,
-        view.group.uuid.empty() ? ", or use that group with --volume-group " + known.group : "");
-  if (const std::string users = users_of(device); !users.empty()) return refuse("has " + users);
-  ASSIGN_OR_RETURN(auto signatures, signatures_of(disk));
-  // A PV without a volume group has no data. An interrupted vgcreate leaves one.
-  if (known.is_pv) signatures.erase("LVM2_member");
-  const std::string found = fmt::format("has a signature ({})", fmt::join(signatures, ", "));
-  const UniqueFd fd{::open(disk.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)};
-  if (!fd && errno == EBUSY)
-    return refuse((signatures.empty() ? "" : found + " and ") + "is mounted or otherwise in use");
-  if (!signatures.empty())
-    return refuse(found, fmt::format(", or destroy its data with `wipefs --all {}`", disk));
-  int is_read_only = 0;
-  if (!fd || ::ioctl(fd.get(), BLKROGET, &is_read_only) != 0) return fail_errno(errno, disk);
-  if (is_read_only != 0) return refuse("is read-only");
-  if (size < kMinDiskBytes) return refuse("is smaller than " + format_size(kMinDiskBytes));
-  return size;
-}
-
-// Only LVM knows all its filters. In test mode it writes nothing.
-Status check_lvm_accepts(const std::string& disk) {
-  ASSIGN_OR_RETURN(const auto tested, run_to_completion(lvm_query({"pvcreate", "--test", disk})));
-  if (tested.status.succeeded()) return {};
-  return fail(Code::kFailedPrecondition,
-              "LVM does not accept {}: check filter and global_filter in /etc/lvm/lvm.conf ({})",
-              disk, tested.output);
-}
-
 Status add_disk(const Target& target, bool group_exists, const std::string& disk) {
   ASSIGN_OR_RETURN(const auto view, target.read(group_exists, {disk}));
   ASSIGN_OR_RETURN(const auto size, check_disk(disk, view));
@@ -187,6 +96,9 @@ void plan_disk(StoragePlan& plan, Group& group, const std::string& label, std::u
   group.exists = true;
   group.state.size_bytes += size - kDiskOverhead;
   group.state.free_bytes += size - kDiskOverhead;
+  const std::uint64_t extents = (size - kDiskOverhead) / group.state.extent_bytes;
+  group.state.pvs.push_back(
+      {.id = label, .device = label, .extents = extents, .free_extents = extents});
 }
 
 // Returns "" if the file is not attached.
@@ -260,11 +172,39 @@ Status plan_loop(StoragePlan& plan, Group& group, const std::string& size_option
   return {};
 }
 
-Status create_pool(const Target& target, const std::string& pool, const std::string& size_option) {
+// A mirrored pool begins on the two disks that have the most space.
+std::vector<LvmPv> pair_for_pool(const LvmGroup& group) {
+  std::vector<LvmPv> pvs = group.pvs;
+  std::erase_if(pvs, [](const LvmPv& pv) { return !pv.is_allocatable; });
+  std::ranges::stable_sort(pvs, std::greater{}, &LvmPv::free_extents);
+  pvs.resize(2);
+  return pvs;
+}
+
+Result<PoolSize> size_of_pool(const LvmGroup& group, const SetupOptions& options) {
+  // The data and the metadata each need an extent for the RAID superblock.
+  const std::uint64_t mirrored =
+      std::max<std::uint64_t>(pair_for_pool(group)[1].free_extents, 2) - 2;
+  return pool_size(options.pool_size,
+                   options.mirror ? mirrored * group.extent_bytes : group.free_bytes,
+                   group.extent_bytes);
+}
+
+Status create_pool(const Target& target, const std::string& pool, const SetupOptions& options) {
   ASSIGN_OR_RETURN(const auto view, target.read(/*must_exist=*/true));
   if (view.group.has_pool(pool)) return {};
-  ASSIGN_OR_RETURN(const auto size,
-                   pool_size(size_option, view.group.free_bytes, view.group.extent_bytes));
+  ASSIGN_OR_RETURN(const auto size, size_of_pool(view.group, options));
+  if (options.mirror) {
+    // Unlike a converted LV, a new mirror has each write on both legs from the start.
+    const std::vector<LvmPv> pair = pair_for_pool(view.group);
+    RETURN_IF_ERROR(run_lvm(view, {"lvcreate", "--yes", "--type=raid1", "--mirrors=1", "--addtag",
+                                   kPoolTag, fmt::format("--size={}b", size.data_bytes), "--name",
+                                   pool, target.name(), pair[0].device, pair[1].device}));
+    RETURN_IF_ERROR(run_lvm(view, {"lvconvert", "--yes", "--type=thin-pool", "--zero=y",
+                                   fmt::format("--poolmetadatasize={}b", size.metadata_bytes),
+                                   target.name() + "/" + pool}));
+    return add_leg(target.name(), view, pool + "_tmeta");
+  }
   return run_lvm(view, {"lvcreate", "--type=thin-pool", "--zero=y", "--addtag", kPoolTag,
                         fmt::format("--size={}b", size.data_bytes),
                         fmt::format("--poolmetadatasize={}b", size.metadata_bytes), "--name", pool,
@@ -285,12 +225,12 @@ Status rename_unfinished_pool(const Target& target, const std::string& pool,
 }
 
 Status plan_pool(StoragePlan& plan, Group& group, const std::string& pool,
-                 const std::string& size_option) {
+                 const SetupOptions& options) {
   const Target target = group.target;
   LvmGroup& state = group.state;
   const std::string path = target.name() + "/" + pool;
   if (state.has_pool(pool)) {
-    if (size_option != SetupOptions{}.pool_size)
+    if (options.pool_size != SetupOptions{}.pool_size)
       note(fmt::format(
           "{0} exists, so --pool-size has no effect: `lvextend --size +1G {0}` extends it", path));
     return {};
@@ -305,21 +245,15 @@ Status plan_pool(StoragePlan& plan, Group& group, const std::string& pool,
         {fmt::format("Rename {}, which an interrupted setup has left, to {}", path, new_name),
          [=] { return rename_unfinished_pool(target, pool, uuid, new_name); }});
   }
-  ASSIGN_OR_RETURN(const auto size, pool_size(size_option, state.free_bytes, state.extent_bytes));
-  plan.steps.push_back({fmt::format("Create thin pool {} ({})", path, format_size(size.data_bytes)),
-                        [=] { return create_pool(target, pool, size_option); }});
+  ASSIGN_OR_RETURN(const auto size, size_of_pool(state, options));
+  plan.steps.push_back({fmt::format("Create {}thin pool {} ({})", options.mirror ? "mirrored " : "",
+                                    path, format_size(size.data_bytes)),
+                        [=] { return create_pool(target, pool, options); }});
   state.free_bytes -= size.data_bytes + 2 * size.metadata_bytes;
   return {};
 }
 
 }  // namespace
-
-Status execute(const std::vector<std::string>& command) {
-  ASSIGN_OR_RETURN(const auto result, run_to_completion(command));
-  if (result.status.succeeded()) return {};
-  return fail(Code::kInternal, "`{}` {}: {}", fmt::join(command, " "), describe(result.status),
-              result.output);
-}
 
 Result<PoolSize> pool_size(const std::string& option, std::uint64_t free_bytes,
                            std::uint64_t extent_bytes) {
@@ -354,7 +288,8 @@ Result<StoragePlan> plan_storage(const SetupOptions& options, const std::string&
               .exists = !view.group.uuid.empty(),
               .state = view.group};
   // A disk that appears late must not lead to a second, empty group of the same name.
-  if (!group.exists && ctl::exists(vg_uuid_file(kStateDirectory, volume_group)))
+  if (!group.exists && !options.is_replacement &&
+      ctl::exists(vg_uuid_file(kStateDirectory, volume_group)))
     return fail(Code::kFailedPrecondition,
                 "lvmd has used a volume group {0} that is missing now: attach its disks, or run "
                 "`lvmd accept-volume-group {0}` if it is lost",
@@ -369,6 +304,8 @@ Result<StoragePlan> plan_storage(const SetupOptions& options, const std::string&
     ASSIGN_OR_RETURN(const auto size, check_disk(disk, view));
     if (size == 0 || !seen.insert(device_number(disk)).second) continue;
     RETURN_IF_ERROR(check_lvm_accepts(view.disks.at(disk).node));
+    RETURN_IF_ERROR(check_same_sectors(
+        disk, (view.group.devices.empty() ? options.disks : view.group.devices).front()));
     plan_disk(plan, group, disk, size, [disk] { return disk; });
   }
   if (!plan.steps.empty() && ctl::exists(kLoopFile)) {
@@ -385,8 +322,16 @@ Result<StoragePlan> plan_storage(const SetupOptions& options, const std::string&
                 "there is no volume group {}: pass --disk with an empty disk, --volume-group with "
                 "an existing group, or --loop 10Gi for a trial",
                 volume_group);
-  for (const std::string& pool : thin_pools)
-    RETURN_IF_ERROR(plan_pool(plan, group, pool, options.pool_size));
+  if (options.mirror) {
+    RETURN_IF_ERROR(plan_mirrors(plan.steps, volume_group, view, group.state, thin_pools));
+  } else if (group.state.pvs.size() > 1 && !plan.steps.empty() && !options.is_replacement &&
+             std::ranges::none_of(std::views::values(view.group.volumes), &LvmVolume::has_copies)) {
+    plan.steps.back().description +=
+        ". Nothing is mirrored: if one disk fails, each volume with a part on it is lost, and with "
+        "a thin pool all its volumes. --mirror prevents that";
+  }
+  for (const std::string& pool : thin_pools) RETURN_IF_ERROR(plan_pool(plan, group, pool, options));
+  plan.pvs = group.state.pvs;
   plan.size_bytes = group.state.size_bytes;
   return plan;
 }

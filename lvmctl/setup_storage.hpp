@@ -7,23 +7,16 @@
 #include <vector>
 
 #include "lvmctl/commands.hpp"
+#include "lvmctl/plan.hpp"
 
 namespace lvmd::ctl {
-
-// One change of the host. A plan has only the steps that are not done yet, so that setup can be
-// repeated after any of them.
-struct Step {
-  std::string description;
-  std::function<Status()> run;
-};
-
-// Runs a program to its end, even if lvmctl is killed. An error quotes its output.
-[[nodiscard]] Status execute(const std::vector<std::string>& command);
 
 struct StoragePlan {
   std::vector<Step> steps;
   // The size that the volume group will have, approximately.
   std::uint64_t size_bytes = 0;
+  // The PVs that it will have. A new one has its path as its id.
+  std::vector<LvmPv> pvs;
 };
 
 // Plans what is missing of the volume group and the thin pools, and changes nothing. Returns

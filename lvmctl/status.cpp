@@ -5,7 +5,9 @@
 #include <cctype>
 #include <thread>
 
+#include "lib/base/disks.hpp"
 #include "lvmctl/commands.hpp"
+#include "lvmctl/usage.hpp"
 #include "lvmd/v1/transfer.grpc.pb.h"
 
 namespace lvmd::ctl {
@@ -19,7 +21,7 @@ struct Overview {
 Result<Overview> read_overview(const Options& options) {
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kRead));
   Overview overview;
-  ASSIGN_OR_RETURN(overview.node, daemon.status(/*with_volumes=*/false));
+  ASSIGN_OR_RETURN(overview.node, examined_status(daemon));
   const auto transfers = daemon.call<v1::TransferService>(&v1::TransferService::Stub::List,
                                                           v1::ListTransfersRequest{});
   // The read-only socket does not show transfers.
@@ -46,18 +48,27 @@ Json group_json(const v1::VolumeGroupStatus& group) {
             {"sizeBytes", group.size_bytes()},
             {"freeBytes", group.free_bytes()},
             {"disks", Json::array()},
-            {"thinPools", Json::array()}};
+            {"thinPools", Json::array()},
+            {"unhealthyVolumes", Json::array()}};
+  for (const v1::VolumeStatus& volume : group.volumes())
+    if (!volume.condition().reason().empty())
+      json["unhealthyVolumes"].push_back({{"name", volume.name()},
+                                          {"claim", volume.claim()},
+                                          {"condition", condition_json(volume.condition())}});
   for (const v1::DiskStatus& disk : group.disks())
     json["disks"].push_back({{"device", disk.device()},
                              {"sizeBytes", disk.size_bytes()},
-                             {"freeBytes", disk.free_bytes()}});
+                             {"freeBytes", disk.free_bytes()},
+                             {"id", disk.id()},
+                             {"condition", condition_json(disk.condition())}});
   for (const v1::ThinPoolStatus& pool : group.thin_pools())
     json["thinPools"].push_back({{"name", pool.name()},
                                  {"state", pool.state()},
                                  {"sizeBytes", pool.size_bytes()},
                                  {"provisionedBytes", pool.provisioned_bytes()},
                                  {"dataPercent", pool.data_percent()},
-                                 {"metadataPercent", pool.metadata_percent()}});
+                                 {"metadataPercent", pool.metadata_percent()},
+                                 {"condition", condition_json(pool.condition())}});
   return json;
 }
 
@@ -96,7 +107,13 @@ std::string health_text(const v1::NodeStatus& node) {
       text += colored(Color::kYellow, fmt::format("Volume group {} has a notice:", group.name()));
     else
       continue;
-    text += " " + printable(group.message()) + "\n";
+    std::string details = " " + group.message() + "\n";
+    for (const auto& [condition, names] : problems_of(group)) {
+      const auto& [state, message] = condition;
+      details += fmt::format("  These volumes are {}: {}\n", state, fmt::join(names, ", "));
+      if (!details.contains(message)) details += "    " + message + "\n";
+    }
+    text += printable(details);
   }
   if (!text.empty()) return text;
   return fmt::format("lvmd {} is {}.\n", printable(node.version()),
@@ -116,8 +133,10 @@ std::string overview_text(const Overview& overview) {
   for (const v1::VolumeGroupStatus& group : overview.node.volume_groups()) {
     groups.push_back(space(group.name(), group.size_bytes(), group.free_bytes()));
     for (const v1::DiskStatus& disk : group.disks())
-      groups.push_back(space("  " + (disk.device().empty() ? "(missing)" : disk.device()),
-                             disk.size_bytes(), disk.free_bytes()));
+      groups.push_back(
+          space("  " + (disk.device().empty() ? fmt::format("(missing) {}", short_id(disk.id()))
+                                              : disk.device()),
+                disk.size_bytes(), disk.free_bytes()));
     for (const v1::ThinPoolStatus& pool : group.thin_pools())
       pools.push_back({group.name() + "/" + pool.name(), format_size(pool.size_bytes()),
                        pool.state(), fmt::format("{}%", static_cast<int>(pool.metadata_percent())),

@@ -15,6 +15,9 @@
 #include "lib/base/parse_number.hpp"
 #include "lib/base/unique_c.hpp"
 #include "lib/base/unique_fd.hpp"
+#include "lib/fs_types/ext4.hpp"
+#include "lib/fs_types/repair.hpp"
+#include "lvmd/v1/mount.grpc.pb.h"
 
 namespace lvmd::ctl {
 namespace {
@@ -66,11 +69,17 @@ Result<Mounts> read_mounts() {
     const char* const source = ::mnt_fs_get_srcpath(fs);
     // The source, because btrfs shows another device number than that of its disk.
     const bool is_device = source != nullptr && std::string_view{source}.starts_with("/dev/");
+    const auto begins = [](const char* options, const char* flag) {
+      return options != nullptr && std::string_view{options}.starts_with(flag);
+    };
+    const bool is_forced_read_only =
+        begins(::mnt_fs_get_vfs_options(fs), "rw") && begins(::mnt_fs_get_fs_options(fs), "ro");
     const bool is_published = target.contains("/volumeDevices/publish/");
     struct stat status{};
     if ((is_device || is_published) &&
         ::stat(is_published ? target.c_str() : source, &status) == 0 && S_ISBLK(status.st_mode))
-      mounts[status.st_rdev].push_back({target, is_published ? "" : ::mnt_fs_get_fstype(fs)});
+      mounts[status.st_rdev].push_back(
+          {target, is_published ? "" : ::mnt_fs_get_fstype(fs), is_forced_read_only});
     else if (is_device)
       mounts[::mnt_fs_get_devno(fs)].push_back({target, ::mnt_fs_get_fstype(fs)});
   }
@@ -117,6 +126,47 @@ Usage usage_of(const v1::VolumeGroupStatus& group, const v1::VolumeStatus& volum
       break;
     }
   return usage;
+}
+
+Result<v1::NodeStatus> examined_status(Daemon& daemon) {
+  ASSIGN_OR_RETURN(auto node, daemon.status(/*with_volumes=*/true));
+  ASSIGN_OR_RETURN(const auto mounts, read_mounts());
+  bool has_asked = false;
+  for (const v1::VolumeGroupStatus& group : node.volume_groups())
+    for (const v1::VolumeStatus& volume : group.volumes()) {
+      const std::vector<Mount> own = mounts_in(mounts, volume);
+      // The test can wait for a disk that hangs.
+      if (!group.healthy() || own.empty() || own.front().fs_type.empty() ||
+          volume.condition().state() == "unusable")
+        continue;
+      if (!own.front().is_forced_read_only && !fs_types::has_shut_down(own.front().target) &&
+          fs_types::ext4::error_count(top_device(volume)).value_or(0) == 0)
+        continue;
+      // The read-only socket does not have this call.
+      has_asked |= daemon
+                       .call<v1::MountService>(&v1::MountService::Stub::GetUsage,
+                                               client::make_volume_request<v1::GetUsageRequest>(
+                                                   {volume.name(), volume.device_class()}))
+                       .has_value();
+    }
+  if (has_asked) return daemon.status(/*with_volumes=*/true);
+  return node;
+}
+
+std::map<std::pair<std::string, std::string>, std::vector<std::string>> problems_of(
+    const v1::VolumeGroupStatus& group) {
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> problems;
+  for (const v1::VolumeStatus& volume : group.volumes())
+    if (const v1::Condition& condition = volume.condition(); !condition.reason().empty())
+      problems[{condition.state(), condition.message()}].push_back(
+          volume.claim().empty() ? volume.name() : volume.claim());
+  return problems;
+}
+
+Json condition_json(const v1::Condition& condition) {
+  return {{"state", condition.state()},
+          {"reason", condition.reason()},
+          {"message", condition.message()}};
 }
 
 }  // namespace lvmd::ctl

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "lib/base/result.hpp"
+#include "lvmctl/daemon.hpp"
+#include "lvmctl/output.hpp"
 #include "lvmd/v1/status.pb.h"
 
 namespace lvmd::ctl {
@@ -18,6 +20,8 @@ struct Mount {
   std::string target;
   // Empty for a device node that kubelet has published to a pod.
   std::string fs_type;
+  // The file system is read-only, although the mount is not.
+  bool is_forced_read_only = false;
 };
 
 // The mounts of this process's mount namespace by device number, in the order of their creation.
@@ -46,5 +50,16 @@ struct Usage {
 // disk that hangs.
 [[nodiscard]] Usage usage_of(const v1::VolumeGroupStatus& group, const v1::VolumeStatus& volume,
                              const Mounts& mounts);
+
+// Returns the status with its volumes. lvmd learns of a stopped file system only when it is asked
+// for its usage, so this asks it for each one that has stopped or has errors.
+[[nodiscard]] Result<v1::NodeStatus> examined_status(Daemon& daemon);
+
+// Returns the volumes that are not healthy, as "NAME" or "NAMESPACE/CLAIM", by their state and
+// message.
+[[nodiscard]] std::map<std::pair<std::string, std::string>, std::vector<std::string>> problems_of(
+    const v1::VolumeGroupStatus& group);
+
+[[nodiscard]] Json condition_json(const v1::Condition& condition);
 
 }  // namespace lvmd::ctl

@@ -7,11 +7,12 @@
 #include <filesystem>
 
 #include "lib/api/names.hpp"
+#include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
-#include "lib/base/write_error_record.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmctl/features.hpp"
+#include "lvmctl/lvm.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/usage.hpp"
 #include "lvmd.grpc.pb.h"
@@ -217,7 +218,14 @@ Status remove_volume(const Options& options) {
   RETURN_IF_ERROR(
       confirm(options.yes, fmt::format("Remove volume {} ({}) and destroy its data?", volume.path(),
                                        format_size(volume.status.size_bytes()))));
-  RETURN_IF_ERROR(remove(daemon, volume.key()));
+  Status removed = remove(daemon, volume.key());
+  // Unlike root, lvmd's worker cannot see the open files of other processes.
+  if (!removed && removed.error().reason == reason::kVolumeInUse)
+    if (const std::string users =
+            describe_users(makedev(volume.status.dev_major(), volume.status.dev_minor()));
+        !removed.error().message.contains(users))
+      removed.error().message += ", and it is " + users;
+  RETURN_IF_ERROR(removed);
   if (is_structured(options.format))
     print(serialize({{"name", volume.name()}}, options.format));
   else
@@ -275,7 +283,8 @@ Status unmount_volume(const Options& options) {
                 "pod that uses it, or run umount",
                 volume.name(), mounts.front().target);
   if (!unmounted.targets().empty() &&
-      has_lost_writes(makedev(volume.status.dev_major(), volume.status.dev_minor())))
+      has_fault(Fault::kLostWrites,
+                dm_uuid_of(makedev(volume.status.dev_major(), volume.status.dev_minor()))))
     return fail(Code::kFailedPrecondition,
                 "volume {} is unmounted, but it has lost writes: make space in the pool or repair "
                 "the disk, and check its file system and its data",

@@ -7,13 +7,15 @@ configure_file(
   install: true,
   install_dir: unit_dir,
 )
-configure_file(
-  input: 'lvmd-reconciler.service.in',
-  output: 'lvmd-reconciler.service',
-  configuration: {'bindir': get_option('prefix') / get_option('bindir')},
-  install: true,
-  install_dir: unit_dir,
-)
+foreach unit : ['lvmd-reconciler.service', 'lvmd-scrub.service']
+  configure_file(
+    input: unit + '.in',
+    output: unit,
+    configuration: {'bindir': get_option('prefix') / get_option('bindir')},
+    install: true,
+    install_dir: unit_dir,
+  )
+endforeach
 configure_file(
   input: 'lvmd-shutdown.service.in',
   output: 'lvmd-shutdown.service',
@@ -27,6 +29,7 @@ install_data(
   'lvmd-ro.socket',
   'lvmd-csi.socket',
   'lvmd-loop.service',
+  'lvmd-scrub.timer',
   install_dir: unit_dir,
 )
 configure_file(

@@ -99,6 +99,7 @@ struct GroupCondition {
   std::uint32_t degraded_volumes = 0;
   std::uint32_t blocked_pools = 0;
   std::uint32_t unenforced_volumes = 0;
+  std::map<std::string, std::uint32_t> unhealthy_volumes{};
 };
 
 // All volumes on the node, as lvmd lists them.

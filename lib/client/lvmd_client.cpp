@@ -105,10 +105,12 @@ Inventory to_inventory(const v1::ListVolumesResponse& all) {
                                  .owner = volume.owner(),
                                  .details = details_of(volume)});
   for (const v1::GroupCondition& group : all.group_conditions())
-    inventory.groups[group.volume_group()] = {.is_serving = group.serving(),
-                                              .degraded_volumes = group.degraded_volumes(),
-                                              .blocked_pools = group.blocked_pools(),
-                                              .unenforced_volumes = group.unenforced_volumes()};
+    inventory.groups[group.volume_group()] = {
+        .is_serving = group.serving(),
+        .degraded_volumes = group.degraded_volumes(),
+        .blocked_pools = group.blocked_pools(),
+        .unenforced_volumes = group.unenforced_volumes(),
+        .unhealthy_volumes = {group.unhealthy_volumes().begin(), group.unhealthy_volumes().end()}};
   return inventory;
 }
 

@@ -10,6 +10,7 @@
 #include "lib/base/files.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lib/fs_types/fs_type.hpp"
+#include "lib/fs_types/repair.hpp"
 #include "lib/fs_types/sector.hpp"
 
 namespace lvmd::fs_types {
@@ -152,6 +153,13 @@ std::vector<Magic> backup_superblocks(std::uint64_t /*size*/) {
   return {{(64U << 20U) + 0x40, "_BHRfS_M"}};
 }
 
+Status repair(const Device& volume, bool may_discard) {
+  RETURN_IF_ERROR(run_tool(volume, {"btrfs", "rescue", "super-recover", "-y"}));
+  ASSIGN_OR_RETURN(const int code, run_tool(volume, {"btrfs", "check"}));
+  if (code == 0) return {};
+  return last_resort(volume, {"btrfs", "check", "--repair"}, may_discard);
+}
+
 }  // namespace
 }  // namespace btrfs
 
@@ -183,6 +191,7 @@ extern constexpr FsType kBtrfs{
     // The older name "nologreplay" is deprecated since Linux 5.9.
     .no_recovery_option = "rescue=nologreplay",
     .is_journal_clean = btrfs::is_journal_clean,
+    .repair = btrfs::repair,
     .set_fsid = btrfs::set_fsid,
     .measure = btrfs::measure,
     .resize = btrfs::resize,

@@ -1,9 +1,7 @@
 #include "lib/fs_types/ext4.hpp"
 
 #include <linux/ioctl.h>
-#include <linux/mount.h>
 #include <sys/ioctl.h>
-#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -15,6 +13,7 @@
 #include "lib/base/run_program.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lib/fs_types/fs_type.hpp"
+#include "lib/fs_types/repair.hpp"
 #include "lib/fs_types/sector.hpp"
 
 namespace lvmd::fs_types {
@@ -118,15 +117,8 @@ Status keep_journal(const Device& volume) {
 Status replay_journal(const Device& volume) {
   ASSIGN_OR_RETURN(const auto superblock, read_superblock(volume));
   if (!needs_recovery(superblock)) return {};
-  const UniqueFd context{static_cast<int>(::syscall(SYS_fsopen, "ext4", FSOPEN_CLOEXEC))};
-  const auto configure = [&](fsconfig_command command, const char* key, const char* value) {
-    return ::syscall(SYS_fsconfig, context.get(), command, key, value, 0) == 0;
-  };
-  if (!context || !configure(FSCONFIG_SET_STRING, "source", volume.path.c_str()) ||
-      !configure(FSCONFIG_SET_STRING, "errors", "remount-ro") ||
-      !configure(FSCONFIG_SET_FLAG, "ro", nullptr))
-    return fail_errno(errno, "cannot replay the journal of " + volume.path);
-  if (configure(FSCONFIG_CMD_CREATE, nullptr, nullptr)) return {};
+  ASSIGN_OR_RETURN(const bool replayed, replay_in_kernel(volume, "ext4", "errors=remount-ro"));
+  if (replayed) return {};
   return fail(Code::kFailedPrecondition,
               "the kernel cannot replay the journal of volume {}: make space in its pool or repair "
               "the disk, and try again. Only if that does not help, run e2fsck {} by hand",
@@ -147,6 +139,13 @@ Status check(const Device& volume) {
               "Run e2fsck {} by hand, or restore the volume from a backup",
               volume.name, describe(status), done.output, volume.path)
       .because(reason::kFileSystemDamaged);
+}
+
+Status repair(const Device& volume, bool /*may_discard*/) {
+  // e2fsck has its own ways if these fail.
+  if (keep_journal(volume)) static_cast<void>(replay_journal(volume));
+  // The exit codes up to 3 mean that all errors were corrected (e2fsck(8)).
+  return repair_with(volume, {"e2fsck", "-f", "-y"}, 3);
 }
 
 Status enable_features(const Device& volume, std::span<const std::string> options) {
@@ -244,6 +243,7 @@ extern constexpr FsType kExt4{
     .is_journal_clean = ext4::is_journal_clean,
     .needs_check = ext4::needs_check,
     .check = ext4::check,
+    .repair = ext4::repair,
     .enable_features = ext4::enable_features,
     .measure = ext4::measure,
     .resize = ext4::resize,

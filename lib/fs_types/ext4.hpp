@@ -1,4 +1,4 @@
-// The parts of the ext4 support that have unit tests. Other code uses fs_type.hpp.
+// The parts of the ext4 support that lvmctl or unit tests use. Other code uses fs_type.hpp.
 #pragma once
 
 #include <array>

@@ -104,6 +104,10 @@ struct FsType {
   Result<bool> (*needs_check)(const Device&) = nullptr;
   // Required with `needs_check`. Runs fsck. Returns FailedPrecondition if manual repair is needed.
   Status (*check)(const Device&) = nullptr;
+  // Repairs the unmounted file system with its own tools, which write to the standard streams.
+  // Unless `may_discard`, returns FailedPrecondition instead of a step that their manuals reserve
+  // for the last resort.
+  Status (*repair)(const Device&, bool may_discard) = nullptr;
   // Optional. Enables the features of the unmounted file system that the mount options need.
   Status (*enable_features)(const Device&, std::span<const std::string> options) = nullptr;
   // Optional. Changes the fsid, so that a clone and its source can both be mounted [P-MOUNT-26].

@@ -5,6 +5,7 @@ fs_types = static_library(
   'ext4.cpp',
   'fs_type.cpp',
   'mount_options.cpp',
+  'repair.cpp',
   'xfs.cpp',
   dependencies: fs_types_deps,
   kwargs: module_options,

@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "lib/fs_types/fs_type.hpp"
+#include "lib/fs_types/repair.hpp"
 #include "lib/fs_types/sector.hpp"
 
 namespace lvmd::fs_types {
@@ -176,6 +177,18 @@ bool is_journal_clean(int fd) {
   return superblock && XfsLog{fd, *superblock}.is_clean();
 }
 
+Status repair(const Device& volume, bool may_discard) {
+  // xfs_repair(8) exits with this code while the log has changes, which only the kernel can apply.
+  constexpr int kDirtyLog = 2;
+  for (const bool is_first : {true, false}) {
+    ASSIGN_OR_RETURN(const int code, run_tool(volume, {"xfs_repair"}));
+    if (code == 0) return {};
+    if (code != kDirtyLog) return repair_with(volume, {"xfs_repair"});
+    if (is_first) RETURN_IF_ERROR(replay_in_kernel(volume, "xfs", "nouuid"));
+  }
+  return last_resort(volume, {"xfs_repair", "-L"}, may_discard);
+}
+
 // mkfs creates 4, 8, 16 or 32 allocation groups, so one starts at a quarter of the device.
 std::vector<Magic> backup_superblocks(std::uint64_t size) { return {{size / 4, "XFSB"}}; }
 
@@ -208,6 +221,7 @@ extern constexpr FsType kXfs{
     .no_recovery_option = "norecovery",
     .duplicate_uuid_option = "nouuid",
     .is_journal_clean = xfs::is_journal_clean,
+    .repair = xfs::repair,
     .measure = xfs::measure,
     .resize = xfs::resize,
     .errors = xfs::errors,

@@ -110,14 +110,17 @@ Result<std::optional<volumes::ResolvedVolume>> NodeService::find_volume(NodeCall
         volume.device, "the key \"passphrase\" of the node-stage secret", call.job.passphrase()));
   // The expansion of a raw block volume has no job, unless there is a mapping to expand.
   if (call.job.job_case() == internal::MountJob::JOB_NOT_SET && volume.device.encrypted() &&
-      volumes::check_active(volume.device)) {
+      volumes::check_accessible(volume.device)) {
     call.job.mutable_grow();
     // The tags of a copy describe how its source was used.
     volume.device.set_mode(internal::VolumeDevice::BLOCK);
     volume.device.clear_recorded_fs_type();
   }
   if (internal::VolumeDevice* const device = device_in(call.job)) {
-    RETURN_IF_ERROR(volumes::check_active(volume.device));
+    // The mounter closes such a volume if it can, and waits for the worker.
+    const bool waits =
+        volume.device.reconnects() && (call.job.has_stage() || call.job.has_publish());
+    if (!waits) RETURN_IF_ERROR(volumes::check_accessible(volume.device));
     *device = volume.device;
   }
   return std::optional{std::move(volume)};
@@ -243,6 +246,13 @@ server::UnaryReactor* NodeService::NodeGetVolumeStats(
     auto call = check(*request, root_);
     if (!call) return server::respond(*context, record, std::unexpected(call.error()));
     const auto volume = find_volume(*call);
+    // kubelet only logs an error, but reports an abnormal condition as an event of the pod.
+    if (!volume && volume.error().code == Code::kUnavailable) {
+      response->add_usage()->set_unit(VolumeUsage::BYTES);
+      response->mutable_volume_condition()->set_abnormal(true);
+      response->mutable_volume_condition()->set_message(volume.error().message);
+      return server::respond(*context, record, {});
+    }
     if (!volume) return server::respond(*context, record, std::unexpected(volume.error()));
     record.set_volume_group((*volume)->group->name);
     return read_usage(
@@ -267,9 +277,13 @@ server::UnaryReactor* NodeService::NodeGetVolumeHealth(
     if (!call) return server::respond(*context, record, std::unexpected(call.error()));
     const auto volume =
         volumes::volume_by_handle(*backend_.catalog(), backend_.read_model(), call->volume);
+    if (!volume && volume.error().code == Code::kUnavailable) {
+      *response->mutable_volume_health() = health_without_group(call->volume, volume.error());
+      return server::respond(*context, record, {});
+    }
     if (!volume) return server::respond(*context, record, std::unexpected(volume.error()));
     record.set_volume_group(volume->group->name);
-    if (!call->job.has_usage() || !volumes::check_active(volume->device)) {
+    if (!call->job.has_usage() || !volumes::check_accessible(volume->device)) {
       *response->mutable_volume_health() = health_of(*volume, {}, backend_.catalog()->io_cgroups);
       return server::respond(*context, record, {});
     }

@@ -11,7 +11,7 @@
 
 #include "lib/base/files.hpp"
 #include "lvmd/cgroup/io_max.hpp"
-#include "lvmd/model/health.hpp"
+#include "lvmd/volumes/service/conditions.hpp"
 
 namespace lvmd::csi_node {
 namespace {
@@ -57,43 +57,19 @@ NodeGetStorageHealthResponse storage_health(const model::ClassCatalog& catalog,
 namespace {
 
 using ::csi::v1::VolumeHealth;
-using model::PoolHealth;
 
 void add(VolumeHealth& health, ::csi::v1::VolumeHealthErrorType status, std::string_view reason,
          std::string message) {
+  for (auto& entry : *health.mutable_health_statuses())
+    if (entry.reason() == reason) return entry.set_message(entry.message() + "; " + message);
   auto& entry = *health.add_health_statuses();
   entry.set_status(status);
   entry.set_reason(std::string{reason});
   entry.set_message(std::move(message));
 }
 
-void add_problems_of_volume(VolumeHealth& health, const model::LogicalVolume& lv) {
-  const bool is_degraded = lv.redundancy == model::Redundancy::kDegraded;
-  if (lv.partial)
-    add(health, is_degraded ? ::csi::v1::DEGRADED : ::csi::v1::INACCESSIBLE,
-        "PhysicalVolumeMissing", "a physical volume of the volume is missing");
-  if (is_degraded)
-    add(health, ::csi::v1::DEGRADED, "LegFailed", "a RAID or mirror leg of the volume has failed");
-}
-
-void add_problem_of_pool(VolumeHealth& health, const volumes::ResolvedVolume& volume) {
-  const std::string& name = volume.volume->pool;
-  const model::LogicalVolume* const pool = name.empty() ? nullptr : volume.group->find(name);
-  if (pool == nullptr || !pool->pool_condition) return;
-  const PoolHealth state = pool->pool_condition->health();
-  if (state == PoolHealth::kOk) return;
-  const bool has_failed = state == PoolHealth::kFailed || state == PoolHealth::kError;
-  add(health, has_failed ? ::csi::v1::INACCESSIBLE : ::csi::v1::DEGRADED,
-      has_failed ? "ThinPoolFailed" : "ThinPoolDegraded",
-      fmt::format("the state of thin pool {}/{} is {}", volume.group->name, name,
-                  model::to_string(state)));
-}
-
 void add_problem_of_device(VolumeHealth& health, const internal::VolumeDevice& device,
                            const std::string& block_devices) {
-  if (device.major() == 0)
-    return add(health, ::csi::v1::INACCESSIBLE, "VolumeInactive",
-               "the volume is inactive, so it has no device");
   const std::filesystem::path lv =
       fmt::format("{}/{}:{}", block_devices, device.major(), device.minor());
   bool is_suspended = first_line(lv / "dm/suspended") == "1";
@@ -109,16 +85,11 @@ void add_problem_of_device(VolumeHealth& health, const internal::VolumeDevice& d
 void add_problem_of_file_system(VolumeHealth& health, const v1::GetUsageResponse& usage) {
   std::vector<std::string> counts;
   for (const v1::FileSystemError& error : usage.errors())
-    if (error.kind() == "lost_writes")
-      add(health, ::csi::v1::DEGRADED, "WritesLost",
-          "the kernel could not write cached data of the volume: make room in its thin pool, "
-          "restart the pod, and check its data");
-    else
+    if (error.kind() != "lost_writes")
       counts.push_back(fmt::format("{} is {}", error.kind(), error.count()));
   if (!counts.empty())
     add(health, ::csi::v1::DEGRADED, "FileSystemErrors",
-        fmt::format("the kernel has recorded errors of the file system: {}",
-                    fmt::join(counts, ", ")));
+        fmt::format("the file system counts these errors: {}", fmt::join(counts, ", ")));
 }
 
 }  // namespace
@@ -127,8 +98,10 @@ VolumeHealth health_of(const volumes::ResolvedVolume& volume, const v1::GetUsage
                        std::span<const std::string> io_cgroups, const std::string& block_devices) {
   VolumeHealth health;
   health.set_volume_id(volume.volume->name);
-  add_problems_of_volume(health, *volume.volume);
-  add_problem_of_pool(health, volume);
+  if (const auto condition = volumes::current_condition(*volume.group, *volume.volume);
+      !condition.is_healthy())
+    add(health, condition.is_unusable() ? ::csi::v1::INACCESSIBLE : ::csi::v1::DEGRADED,
+        condition.reason, condition.message);
   add_problem_of_device(health, volume.device, block_devices);
   add_problem_of_file_system(health, usage);
   if (std::string problem = cgroup::IoMax{io_cgroups}.problem_of(*volume.volume); !problem.empty())
@@ -144,6 +117,13 @@ VolumeHealth health_of(const volumes::ResolvedVolume& volume, const v1::GetUsage
   condition.set_message(problems.empty() ? "no problem is known"
                                          : fmt::format("{}", fmt::join(problems, "; ")));
   return condition;
+}
+
+VolumeHealth health_without_group(const std::string& volume, const Error& error) {
+  VolumeHealth health;
+  health.set_volume_id(volume);
+  add(health, ::csi::v1::INACCESSIBLE, "VolumeGroupUnavailable", error.message);
+  return health;
 }
 
 }  // namespace lvmd::csi_node

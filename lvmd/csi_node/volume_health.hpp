@@ -19,14 +19,18 @@ namespace lvmd::csi_node {
     const model::ClassCatalog& catalog, const volumes::ReadModel& read_model,
     const server::HealthSource& health);
 
-// Returns the problems of the volume in the format of CSI 1.13: a faulty LV or thin pool, an
-// inactive or suspended device, file system errors, or IO limits that are not in force in
+// Returns the problems of the volume in the format of CSI 1.13: its condition, and also a
+// suspended device, file system errors, or IO limits that are not in force in
 // `io_cgroups`. Reads the suspended state from the sysfs directory `block_devices`, because the
 // kernel sends no event when that state changes.
 [[nodiscard]] ::csi::v1::VolumeHealth health_of(
     const volumes::ResolvedVolume& volume, const v1::GetUsageResponse& usage,
     std::span<const std::string> io_cgroups = {},
     const std::string& block_devices = "/sys/dev/block");
+
+// Returns the health of a volume that can only be in a volume group that lvmd cannot read.
+[[nodiscard]] ::csi::v1::VolumeHealth health_without_group(const std::string& volume,
+                                                           const Error& error);
 
 // Converts to the format of CSI 1.12. The condition is abnormal if there is any problem.
 [[nodiscard]] ::csi::v1::VolumeCondition condition_of(const ::csi::v1::VolumeHealth& health);

@@ -74,7 +74,11 @@ model::PhysicalVolume pv_from_proto(const internal::PhysicalVolume& from) {
                            .size = {from.size_extents()},
                            .free = {from.free_extents()},
                            .allocatable = from.allocatable(),
-                           .missing = from.missing()};
+                           .missing = from.missing(),
+                           .paths = {from.paths().begin(), from.paths().end()},
+                           .hidden = from.hidden(),
+                           .has_failed_leg = from.has_failed_leg(),
+                           .tags = {from.tags().begin(), from.tags().end()}};
   to.free_areas.reserve(static_cast<std::size_t>(from.free_areas_extents_size()));
   for (const std::uint64_t area : from.free_areas_extents()) to.free_areas.push_back({area});
   return to;
@@ -118,6 +122,9 @@ internal::LogicalVolume to_proto(const model::LogicalVolume& lv) {
   }
   to.set_redundancy(theirs_of(kRedundancies, lv.redundancy));
   to.set_partial(lv.partial);
+  to.mutable_disks()->Assign(lv.disks.begin(), lv.disks.end());
+  to.set_disk_access(std::to_underlying(lv.disk_access));
+  to.set_activation_failed(lv.activation_failed);
   return to;
 }
 
@@ -127,6 +134,9 @@ Result<model::LogicalVolume> from_proto(const internal::LogicalVolume& from) {
   if (!role)
     return fail(Code::kInvalidArgument, "volume {}: unknown role {}", from.name(),
                 static_cast<int>(from.role()));
+  if (from.disk_access() > std::to_underlying(model::DiskAccess::kMissing))
+    return fail(Code::kInvalidArgument, "volume {}: unknown disk access {}", from.name(),
+                from.disk_access());
   model::LogicalVolume to{
       .name = from.name(),
       .id = from.id(),
@@ -142,6 +152,9 @@ Result<model::LogicalVolume> from_proto(const internal::LogicalVolume& from) {
       .attr = from.attr(),
       .redundancy = ours_of(kRedundancies, from.redundancy()),
       .partial = from.partial(),
+      .disks = {from.disks().begin(), from.disks().end()},
+      .disk_access = static_cast<model::DiskAccess>(from.disk_access()),
+      .activation_failed = from.activation_failed(),
   };
   if (from.has_device()) {
     const internal::DeviceState& device = from.device();
@@ -177,6 +190,7 @@ internal::VolumeGroup to_proto_without_volumes(const model::VolumeGroup& group) 
   to.set_seqno(group.seqno);
   to.set_extent_size_bytes(group.extent_size.value);
   to.set_allocation_policy(group.allocation_policy);
+  to.mutable_tags()->Assign(group.tags.begin(), group.tags.end());
   to.set_from_report(group.source == model::StateSource::kReport);
   *to.mutable_copies() = copies_to_proto(group.copies);
   if (group.unmonitored_pools)
@@ -191,6 +205,10 @@ internal::VolumeGroup to_proto_without_volumes(const model::VolumeGroup& group) 
     for (const model::Extents area : from.free_areas) pv.add_free_areas_extents(area.value);
     pv.set_allocatable(from.allocatable);
     pv.set_missing(from.missing);
+    pv.mutable_paths()->Assign(from.paths.begin(), from.paths.end());
+    pv.set_hidden(from.hidden);
+    pv.set_has_failed_leg(from.has_failed_leg);
+    pv.mutable_tags()->Assign(from.tags.begin(), from.tags.end());
   }
   return to;
 }
@@ -206,6 +224,7 @@ Result<model::VolumeGroup> from_proto(const internal::VolumeGroup& from) {
       .allocation_policy = from.allocation_policy(),
       .source = from.from_report() ? model::StateSource::kReport : model::StateSource::kMetadata,
       .copies = copies_from_proto(from.copies()),
+      .tags = {from.tags().begin(), from.tags().end()},
   };
   if (from.has_unmonitored_pools())
     to.unmonitored_pools.emplace(from.unmonitored_pools().names().begin(),

@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "lib/base/reason.hpp"
+#include "lvmd/model/condition.hpp"
 
 namespace lvmd::model {
 namespace {
@@ -49,53 +50,10 @@ std::vector<std::string> out_of_sync_volumes(const VolumeGroup& group) {
 
 namespace {
 
-std::unexpected<Error> unusable(const ThinPoolTarget& pool, std::string message) {
+std::unexpected<Error> pool_unavailable(const ThinPoolTarget& pool, std::string message) {
   return fail(Code::kUnavailable, "{}", std::move(message))
       .because(reason::kPoolUnavailable)
       .with(key::kPool, pool.name);
-}
-
-// Says why the pool `name` ("vg0/pool0") cannot be changed and what to do. Empty if it is usable.
-std::string describe_pool_problem(const std::string& name, const PoolCondition& condition) {
-  switch (condition.health()) {
-    case PoolHealth::kOk:
-    case PoolHealth::kOutOfDataSpace:
-      return {};
-    case PoolHealth::kReadOnly:
-      return fmt::format(
-          "thin pool {0} is read-only: its metadata space is full, or could not be written. Extend "
-          "the metadata space (lvextend --poolmetadatasize +SIZE {0}). If the pool stays "
-          "read-only, deactivate its volumes and repair the pool (lvconvert --repair {0})",
-          name);
-    case PoolHealth::kNeedsCheck:
-      return fmt::format(
-          "the metadata of thin pool {0} needs a check: deactivate its volumes and the pool "
-          "(lvchange -an), and activate them with --config "
-          "'global/thin_check_options=[\"-q\",\"--clear-needs-check-flag\"]', which checks the "
-          "metadata and clears the flag. If the check finds damage, repair the pool first "
-          "(lvconvert --repair {0})",
-          name);
-    case PoolHealth::kFailed:
-      return fmt::format(
-          "thin pool {0} has failed, and so have all volumes in it: check its disks, deactivate "
-          "its volumes (lvchange -an), and repair the pool (lvconvert --repair {0})",
-          name);
-    case PoolHealth::kError:
-      return fmt::format(
-          "the kernel cannot read the metadata of thin pool {0}: check its disks, deactivate its "
-          "volumes (lvchange -an), and repair the pool (lvconvert --repair {0})",
-          name);
-    case PoolHealth::kTransactionMismatch:
-      return fmt::format(
-          "thin pool {0} has transaction id {1} in the kernel and {2} in LVM's metadata, so one of "
-          "the two is outdated. Restore LVM metadata with transaction_id = {1} for this pool with "
-          "`vgcfgrestore --force -f FILE {3}`. `vgcfgrestore --list {3}` lists the archived files. "
-          "If none has this id, save the current metadata (`vgcfgbackup -f FILE {3}`) and change "
-          "the id in the file",
-          name, condition.kernel_transaction, condition.metadata_transaction,
-          name.substr(0, name.find('/')));
-  }
-  return {};
 }
 
 }  // namespace
@@ -122,9 +80,10 @@ std::string_view to_string(PoolHealth health) {
 Result<const LogicalVolume*> find_thin_pool(const VolumeGroup& group, const ThinPoolTarget& pool) {
   const LogicalVolume* const found = group.find(pool.name);
   if (found == nullptr)
-    return unusable(pool, fmt::format("thin pool {}/{} does not exist", group.name, pool.name));
+    return pool_unavailable(pool,
+                            fmt::format("thin pool {}/{} does not exist", group.name, pool.name));
   if (found->role != LvRole::kThinPool)
-    return unusable(pool, fmt::format("{}/{} is not a thin pool", group.name, pool.name));
+    return pool_unavailable(pool, fmt::format("{}/{} is not a thin pool", group.name, pool.name));
   return found;
 }
 
@@ -133,13 +92,17 @@ Result<const LogicalVolume*> find_usable_pool(const VolumeGroup& group,
   const auto found = find_thin_pool(group, pool);
   if (!found) return found;
   const LogicalVolume& lv = **found;
+  const PoolHealth health = lv.pool_condition.value_or(PoolCondition{}).health();
+  if (Condition condition = condition_of(group, lv);
+      condition.is_unusable() ||
+      (health != PoolHealth::kOk && health != PoolHealth::kOutOfDataSpace))
+    return pool_unavailable(pool, std::move(condition.message));
   if (!lv.pool_condition) return found;
   const std::string name = fmt::format("{}/{}", group.name, pool.name);
-  if (auto trouble = describe_pool_problem(name, *lv.pool_condition); !trouble.empty())
-    return unusable(pool, std::move(trouble));
   // Without the usage, lvmd could not enforce the high-water marks.
   if (!lv.usage)
-    return unusable(pool, fmt::format("the usage of thin pool {} is unknown: try again", name));
+    return pool_unavailable(pool,
+                            fmt::format("the usage of thin pool {} is unknown: try again", name));
   return found;
 }
 
@@ -155,6 +118,12 @@ Status check_pool_usable(const VolumeGroup& group, const DeviceClass& device_cla
 
 bool is_out_of_data_space(const LogicalVolume& pool) {
   return pool.pool_condition && pool.pool_condition->health() == PoolHealth::kOutOfDataSpace;
+}
+
+std::string_view state_of_pool(const LogicalVolume& pool) {
+  if (pool.activation_failed || pool.disk_access >= DiskAccess::kStale)
+    return to_string(PoolHealth::kFailed);
+  return pool.pool_condition ? to_string(pool.pool_condition->health()) : "inactive";
 }
 
 }  // namespace lvmd::model

@@ -30,6 +30,9 @@ namespace lvmd::model {
 // "error" or "transaction_id_mismatch".
 [[nodiscard]] std::string_view to_string(PoolHealth health);
 
+// One of those values, or "inactive". A pool that lacks a disk or cannot be activated has "failed".
+[[nodiscard]] std::string_view state_of_pool(const LogicalVolume& pool);
+
 // Returns a pointer into `group`, or Unavailable if the LV does not exist or is not a thin pool.
 [[nodiscard]] Result<const LogicalVolume*> find_thin_pool(const VolumeGroup& group,
                                                           const ThinPoolTarget& pool);

@@ -85,6 +85,19 @@ enum class Redundancy : std::uint8_t {
   kDegraded,
 };
 
+// Whether the disks below a volume provide its data. A greater value is worse.
+enum class DiskAccess : std::uint8_t {
+  kComplete,
+  // Two legs of a mirror have extents on the same disk.
+  kSharedDisk,
+  // A leg is unusable, and the others have all data.
+  kDegraded,
+  // The disks are present, but the kernel's table refers to a device that has left the host.
+  kStale,
+  // Data is only on a missing disk.
+  kMissing,
+};
+
 struct LogicalVolume {
   std::string name;
   // The LV's UUID without dashes, 32 characters.
@@ -123,9 +136,29 @@ struct LogicalVolume {
   std::optional<Redundancy> redundancy{};
   // A PV that the volume uses is missing.
   bool partial = false;
+  // The sorted indexes of those PVs in the volume group, including the PVs of its parts and its
+  // pool.
+  std::vector<std::uint32_t> disks{};
+  DiskAccess disk_access = DiskAccess::kComplete;
+  // For an inactive thin pool: lvmd's last attempt to activate it has failed.
+  bool activation_failed = false;
+
+  // The remaining fields are not sent to other processes.
+  // The names of the LVs that hold data of this one.
+  std::vector<std::string> needs{};
+  // The table of the volume or of one of its parts is stale, even if only that of a leg.
+  bool has_stale_table = false;
+  // pvmove is moving extents of the volume or of one of its parts.
+  bool is_moving = false;
 
   [[nodiscard]] bool is_active() const { return device && device->live_table; }
   [[nodiscard]] bool is_visible() const { return role != LvRole::kInternal; }
+  // The temporary mirror that pvmove creates.
+  [[nodiscard]] bool is_pvmove() const { return attr.starts_with('p'); }
+  // An image of a RAID volume or of a mirror.
+  [[nodiscard]] bool is_leg() const {
+    return name.starts_with(part_of + "_rimage_") || name.starts_with(part_of + "_mimage_");
+  }
 
   friend bool operator==(const LogicalVolume&, const LogicalVolume&) = default;
 };

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -24,6 +25,8 @@ struct VgAccess {
   // Maps each loop or device-mapper path in `devices` to its backing file or UUID
   // (state::backing_of()). This reveals when the kernel reuses the path for another device.
   std::map<std::string, std::string> backings{};
+  // The devices of missing PVs that only LVM's devices file hides, by the UUID of the PV.
+  std::map<std::string, std::string> hidden{};
 
   friend bool operator==(const VgAccess&, const VgAccess&) = default;
 };
@@ -106,6 +109,9 @@ struct VgDevices {
   // The hidden "-real" devices, which hold the data of a snapshot origin or of a cached volume.
   std::map<std::string, VolumeDevice, std::less<>> real;
   std::map<std::string, ThinPoolState, std::less<>> thin_pools;
+  // The volumes whose table refers to a device that has left the host, and to no device at all.
+  std::set<std::string, std::less<>> stale{};
+  std::set<std::string, std::less<>> disconnected{};
 
   friend bool operator==(const VgDevices&, const VgDevices&) = default;
 };

@@ -29,6 +29,14 @@ struct PhysicalVolume {
   bool missing = false;
   // The first extent of each of `free_areas`. This field is not sent to other processes.
   std::vector<std::uint64_t> free_starts{};
+  // All known paths of the disk, with the kernel's name first. A missing PV has them if its disk
+  // has returned or is hidden.
+  std::vector<std::string> paths{};
+  // The disk is attached, but LVM's devices file does not list it.
+  bool hidden = false;
+  // The kernel has stopped using a RAID leg on the disk.
+  bool has_failed_leg = false;
+  std::vector<std::string> tags{};
 
   friend bool operator==(const PhysicalVolume&, const PhysicalVolume&) = default;
 };
@@ -67,6 +75,7 @@ struct VolumeGroup {
   // The sorted names of the active thin pools that dmeventd does not monitor, as of LVM's last
   // report. Unset if this was not checked.
   std::optional<std::vector<std::string>> unmonitored_pools{};
+  std::vector<std::string> tags{};
 
   // The total size of all PVs, like `vgs -o vg_size`.
   [[nodiscard]] Bytes size() const;

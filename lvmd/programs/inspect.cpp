@@ -2,12 +2,14 @@
 //
 //   lvmd-inspect group NAME [DISK...]   prints the volume group and the disks as JSON
 //   lvmd-inspect exposed                prints as JSON what LVM reads without lvmd's filter
+//   lvmd-inspect users MAJOR MINOR      prints what uses a block device
 //   lvmd-inspect query ARGUMENT...      runs an LVM command that changes nothing
 //
 // lvmctl/lvm.hpp describes the fields. After a failure, the JSON has only the field "error".
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -16,12 +18,21 @@
 #include <span>
 #include <sstream>
 
+#include "lib/base/disks.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lib/base/split.hpp"
 #include "lib/base/state_directory.hpp"
+#include "lvmd/filesystem/mount_table/users.hpp"
+#include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/lvm/state/vg_discovery.hpp"
 #include "lvmd/lvm/state/vg_reader.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/device_filter.hpp"
+#include "lvmd/model/erasure.hpp"
+#include "lvmd/model/health.hpp"
+#include "lvmd/model/membership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::state {
 namespace {
@@ -57,18 +68,62 @@ Result<std::multimap<dev_t, std::string>> read_pvs(const VgDiscovery& discovery,
   return pvs;
 }
 
-Result<Json> describe_group(const std::string& name, const model::VgAccess& access) {
-  ASSIGN_OR_RETURN(const auto group, VgReader(name, kLvm).read(access).group);
+Json describe_condition(const model::Condition& condition) {
+  return {{"state", to_string(condition.state)},
+          {"reason", condition.reason},
+          {"message", condition.message}};
+}
+
+Json describe_volume(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  const model::DeviceState device = lv.device.value_or(model::DeviceState{});
+  return {{"uuid", lv.id},
+          {"type", lv.segment_type},
+          {"tags", lv.tags},
+          {"size_bytes", lv.size.value},
+          {"pool", lv.pool},
+          {"part_of", lv.part_of},
+          {"claim", model::claim_of(lv.tags).value_or("")},
+          {"disks", lv.disks},
+          {"attr", lv.attr},
+          {"device", makedev(device.major, device.minor)},
+          {"is_visible", lv.is_visible()},
+          {"is_managed", model::is_managed(lv)},
+          {"is_being_erased", model::erasure_of(lv).has_value()},
+          {"is_lost", lv.disk_access == model::DiskAccess::kMissing},
+          {"pool_state", model::state_of_pool(lv)},
+          {"condition", describe_condition(condition_of(group, lv))}};
+}
+
+Json describe_pv(const model::VolumeGroup& group, const model::PhysicalVolume& pv) {
+  std::vector<std::string> others;
+  for (const model::PhysicalVolume& other : group.physical_volumes)
+    others.push_back(other.missing || &other == &pv ? kStandInPrefix + other.id : other.device);
+  return {{"id", pv.id},
+          {"device", pv.device},
+          {"paths", pv.paths},
+          {"serial", pv.paths.empty() ? "" : identify_disk(pv.paths.front()).serial},
+          {"extents", pv.size.value},
+          {"free_extents", pv.free.value},
+          {"is_allocatable", pv.allocatable},
+          {"tags", pv.tags},
+          {"settings_without", model::only_devices(others).value_or("")},
+          {"condition", describe_condition(condition_of(group, pv))}};
+}
+
+Json describe_group(const model::VolumeGroup& group, const model::VgAccess& access) {
   Json volumes = Json::object();
   for (const model::LogicalVolume& lv : group.logical_volumes)
-    volumes[lv.name] = {{"uuid", lv.id}, {"type", lv.segment_type}, {"tags", lv.tags}};
+    volumes[lv.name] = describe_volume(group, lv);
+  Json pvs = Json::array();
+  for (const model::PhysicalVolume& pv : group.physical_volumes)
+    pvs.push_back(describe_pv(group, pv));
   return Json{{"uuid", access.uuid},
               {"size_bytes", group.size().value},
               {"free_bytes", group.free().value},
               {"extent_bytes", group.extent_size.value},
               {"devices", access.devices},
-              {"missing_disks",
-               std::ranges::count(group.physical_volumes, true, &model::PhysicalVolume::missing)},
+              {"pvs", pvs},
+              {"tags", group.tags},
               {"volumes", volumes}};
 }
 
@@ -82,7 +137,8 @@ Result<Json> describe_storage(VgDiscovery& discovery, const HostScan& host, cons
     ASSIGN_OR_RETURN(pvs, read_pvs(discovery, host));
   }
   if (access) {
-    ASSIGN_OR_RETURN(result["group"], describe_group(name, *access));
+    ASSIGN_OR_RETURN(const auto group, VgReader(name, kLvm).read(*access).group);
+    result["group"] = describe_group(group, *access);
     devices = access->devices;
   } else if (!host.unresponsive.empty()) {
     return fail(
@@ -91,6 +147,11 @@ Result<Json> describe_storage(VgDiscovery& discovery, const HostScan& host, cons
         name, fmt::join(host.unresponsive, ", "));
   } else if (std::ranges::any_of(pvs, [&name](const auto& pv) { return pv.second == name; })) {
     return std::unexpected(access.error());
+  } else {
+    RETURN_IF_ERROR(discovery.check_not_hidden(host));
+    if (const auto last =
+            read_backup(without_quotes(setting_in(host.configuration, "backup_dir")), name))
+      result["last_known"] = describe_group(*last, {});
   }
   // LVM creates the file for the first PV of a host, because it would hide any other one.
   result["needs_devices_file"] =
@@ -113,8 +174,21 @@ Result<Json> describe_storage(VgDiscovery& discovery, const HostScan& host, cons
   return result;
 }
 
+int print_users(const std::string& major_text, const std::string& minor_text) {
+  const filesystem::DeviceNumber device{
+      .major = parse_number<std::uint32_t>(major_text).value_or(0),
+      .minor = parse_number<std::uint32_t>(minor_text).value_or(0)};
+  auto users = filesystem::describe_device_uses(device.major, device.minor)
+                   .value_or(std::vector<std::string>{});
+  if (const std::string processes = filesystem::describe_processes_of(device); !processes.empty())
+    users.push_back("held by " + processes);
+  fmt::print("{}", fmt::join(users, ", "));
+  return 0;
+}
+
 int run(const std::vector<std::string>& words) {
   const std::string verb = words.empty() ? "" : words.front();
+  if (verb == "users" && words.size() == 3) return print_users(words[1], words[2]);
   if (verb != "exposed" && (words.size() < 2 || (verb != "group" && verb != "query"))) {
     fmt::print(stderr, "lvmd-inspect is started by lvmctl. See lvmctl(8).\n");
     return 2;

@@ -21,7 +21,7 @@ executable('lvmd-observer', 'observer.cpp', dependencies: observer_dep, kwargs: 
 executable(
   'lvmd-inspect',
   'inspect.cpp',
-  dependencies: [state_dep, json_dep],
+  dependencies: [state_dep, mount_table_dep, json_dep],
   kwargs: program_options,
 )
 executable('lvmd-mounter', 'mounter.cpp', dependencies: mounter_dep, kwargs: program_options)
@@ -38,3 +38,4 @@ executable(
   dependencies: [health_proto_dep, fmt_dep],
   kwargs: program_options,
 )
+install_data('with-stand-in', install_dir: libexecdir, install_mode: 'rwxr-xr-x')

@@ -9,12 +9,14 @@
 #include <csignal>
 #include <string_view>
 
+#include "lib/base/disks.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/program.hpp"
 #include "lvmd/ipc/version.hpp"
+#include "lvmd/mounts/mounter/fsck.hpp"
 #include "lvmd/mounts/mounter/job.hpp"
 
 namespace lvmd::mounts::mounter {
@@ -72,6 +74,8 @@ Status serve() {
 
 int main(int argc, char** argv) {
   using namespace lvmd;
+  if (argc > 0 && std::string_view{argv[0]} == kFsckName)
+    return mounts::mounter::run_fsck({argv, static_cast<std::size_t>(argc)});
   return ipc::run_main(
       argc, argv,
       {.name = "lvmd-mounter", .help = mounts::mounter::kHelp, .started_by = "only lvmd"},

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/disks.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lib/base/this_process.hpp"
@@ -20,6 +21,7 @@
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/lvm/overrides/aio_context.hpp"
 #include "lvmd/lvm/state/vg_discovery.hpp"
+#include "lvmd/volumes/worker/disks/pvmove.hpp"
 #include "lvmd/volumes/worker/erasure/eraser.hpp"
 #include "lvmd/volumes/worker/service_loop.hpp"
 #include "lvmd/volumes/worker/snapshot/flusher.hpp"
@@ -121,6 +123,8 @@ int main(int argc, char** argv) {
     return lvmd::volumes::worker::run_eraser({argv, static_cast<std::size_t>(argc)});
   if (argc > 0 && std::string_view{argv[0]} == lvmd::volumes::worker::kFlusherName)
     return lvmd::volumes::worker::run_flusher({argv, static_cast<std::size_t>(argc)});
+  if (argc > 0 && std::string_view{argv[0]} == lvmd::kPvmoveName)
+    return lvmd::volumes::worker::run_pvmove({argv, static_cast<std::size_t>(argc)});
   return lvmd::ipc::run_main(
       argc, argv,
       {.name = "lvmd-worker",

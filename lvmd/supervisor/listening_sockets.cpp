@@ -52,9 +52,10 @@ Status clear_stale(const SocketSpec& spec, const sockaddr_un& address) {
   if (!S_ISSOCK(status.st_mode))
     return fail(Code::kFailedPrecondition,
                 "{} exists and is not a socket: remove it or choose another {}", path, spec.key);
-  const UniqueFd probe{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+  const UniqueFd probe{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
   if (!probe) return fail_errno(errno, "socket");
-  if (::connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
+  if (::connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 ||
+      errno == EAGAIN)
     return fail(Code::kFailedPrecondition,
                 "another process listens on {}: is lvmd running already?", path);
   if (::unlink(path.c_str()) != 0 && errno != ENOENT) return fail_errno(errno, path);
@@ -129,6 +130,13 @@ Result<std::vector<UniqueFd>> open_listening_sockets(std::span<const SocketSpec>
   std::vector<UniqueFd> sockets;
   for (const SocketSpec& spec : specs) {
     const auto found = passed.find(spec.path);
+    // systemd does not notice that its file was deleted [P-COND-5]. While the file leads to a
+    // listener, listen_on() fails and changes nothing.
+    if (found != passed.end() && !spec.unit.empty())
+      if (auto own = listen_on(spec)) {
+        log::notice(fmt::format("created the socket {} again, because it was deleted", spec.path));
+        found->second = *std::move(own);
+      }
     ASSIGN_OR_RETURN(auto socket, found != passed.end() ? Result<UniqueFd>{std::move(found->second)}
                                                         : listen_on(spec));
     sockets.push_back(std::move(socket));

@@ -41,13 +41,12 @@ std::string load_unit(sd_bus* bus, const std::string& unit) {
   return sd_bus_message_read(reply.get(), "o", &path) > 0 ? std::string{path} : std::string{};
 }
 
-bool is_loaded(sd_bus* bus, const std::string& path) {
+bool has_state(sd_bus* bus, const std::string& path, const char* property, std::string_view value) {
   char* state = nullptr;
-  if (sd_bus_get_property_string(bus, kService, path.c_str(), kUnit, "LoadState", nullptr, &state) <
-      0)
+  if (sd_bus_get_property_string(bus, kService, path.c_str(), kUnit, property, nullptr, &state) < 0)
     return false;
   const std::unique_ptr<char, decltype(&std::free)> owned{state, &std::free};
-  return std::string_view{state} == "loaded";
+  return std::string_view{state} == value;
 }
 
 }  // namespace
@@ -56,7 +55,7 @@ std::optional<std::vector<std::string>> paths_of_socket_unit(const std::string& 
   const Bus bus = open_bus();
   if (!bus) return std::nullopt;
   const std::string path = load_unit(bus.get(), unit);
-  if (path.empty() || !is_loaded(bus.get(), path)) return std::nullopt;
+  if (path.empty() || !has_state(bus.get(), path, "LoadState", "loaded")) return std::nullopt;
   sd_bus_message* raw = nullptr;
   if (sd_bus_get_property(bus.get(), kService, path.c_str(), kSocket, "Listen", nullptr, &raw,
                           "a(ss)") < 0)
@@ -82,6 +81,12 @@ std::optional<std::string> compare_with_socket_unit(const std::string& unit,
       "`systemctl daemon-reload` and `systemctl stop lvmd.service {0}` before you start lvmd:\n"
       "[Socket]\nListenStream=\nListenStream={2}",
       unit, fmt::join(paths, " and "), fmt::join(needed, "\nListenStream="));
+}
+
+bool is_unit_active(const std::string& unit) {
+  const Bus bus = open_bus();
+  const std::string path = bus ? load_unit(bus.get(), unit) : "";
+  return !path.empty() && has_state(bus.get(), path, "ActiveState", "active");
 }
 
 }  // namespace lvmd::supervisor

@@ -19,4 +19,7 @@ inline constexpr const char* kCsiSocketUnit = "lvmd-csi.socket";
     const std::string& unit, const std::vector<std::string>& needed,
     const std::vector<std::string>& paths);
 
+// Returns false also if systemd is not running. Blocks for at most a few seconds.
+[[nodiscard]] bool is_unit_active(const std::string& unit);
+
 }  // namespace lvmd::supervisor

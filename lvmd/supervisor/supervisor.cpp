@@ -47,6 +47,7 @@ constexpr const char* kServerUser = "lvmd-server";
 constexpr auto kWorkerStopLimit = 20s;
 // How long the server may take to send its last responses after all workers have exited.
 constexpr auto kServerStopLimit = 5s;
+constexpr auto kSocketCheckInterval = 3s;
 
 // LVMD_LIBEXEC overrides the installed directory, so that lvmd can run from a build tree.
 std::string libexec_directory() {
@@ -174,9 +175,10 @@ class Loop {
     for (;;) {
       supervisor_.start_due(Clock::now());
       supervisor_.check_liveness(Clock::now());
+      check_csi_sockets();
       if (stopping_) enforce_stop_limits(Clock::now());
       notify_systemd();
-      if (stopping_ && supervisor_.all_exited()) return {};
+      if (stopping_ && supervisor_.all_exited()) return exit_status_;
       // lvmd was started during an upgrade. The next start uses the files of one version.
       if (supervisor_.other_version())
         return fail(Code::kFailedPrecondition,
@@ -211,6 +213,7 @@ class Loop {
     for (const auto& module : modules_)
       if (const auto due = module->next_due()) sooner(*due);
     if (watchdog_) sooner(last_watchdog_ + *watchdog_);
+    if (config_.csi && !stopping_) sooner(socket_check_);
     if (stopping_) {
       // Each timeout wakes the loop only once. SIGCHLD then reports the killed processes.
       for (const auto moment : {stop_begun_ + kWorkerStopLimit, idle_since_ + kServerStopLimit})
@@ -219,6 +222,29 @@ class Loop {
     if (!wake) return -1;
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(*wake - Clock::now());
     return static_cast<int>(std::max(left, 0ms).count());
+  }
+
+  void stop() {
+    stopping_ = true;
+    stop_begun_ = idle_since_ = Clock::now();
+    notify_stopping();
+    supervisor_.stop();
+  }
+
+  // systemd restarts lvmd after a failure, and the next start creates the sockets [P-COND-5].
+  void check_csi_sockets() {
+    if (!config_.csi || stopping_ || Clock::now() < socket_check_) return;
+    socket_check_ = Clock::now() + kSocketCheckInterval;
+    const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+    const bool had_sockets =
+        std::exchange(has_sockets_, exists(config_.csi->socket_path()) &&
+                                        exists(config_.csi->registration_socket_path()));
+    // A stop of the unit deletes the sockets on purpose.
+    if (!had_sockets || has_sockets_ || !is_unit_active(kCsiSocketUnit)) return;
+    exit_status_ = fail(Code::kUnavailable,
+                        "a CSI socket in {} was deleted: exiting so that lvmd can be restarted",
+                        config_.csi->kubelet_root);
+    stop();
   }
 
   void on_signals() {
@@ -232,10 +258,7 @@ class Loop {
         if (!stopping_) reload();
       } else if (!stopping_) {
         log::notice(fmt::format("stopping: signal {}", number));
-        stopping_ = true;
-        stop_begun_ = idle_since_ = Clock::now();
-        notify_stopping();
-        supervisor_.stop();
+        stop();
       }
     }
   }
@@ -309,6 +332,9 @@ class Loop {
   // When the last worker exited.
   Clock::time_point idle_since_{};
   std::vector<std::string> waited_for_;
+  Status exit_status_;
+  Clock::time_point socket_check_{};
+  bool has_sockets_ = false;
   bool announced_ = false;
   bool reloading_ = false;
   bool stopping_ = false;

@@ -135,6 +135,12 @@ void add_comparison(Families& families, const OrphanDetector::Counts& counts) {
     add_gauge(families, "lvmd_reconciler_unenforced_volumes",
               "Number of volumes whose IO limits are not in force.", group.unenforced_volumes,
               labels);
+    for (const auto& [reason, count] : group.unhealthy_volumes) {
+      auto with_reason = labels;
+      with_reason.push_back({.name = "reason", .value = reason});
+      add_gauge(families, "lvmd_reconciler_unhealthy_volumes",
+                "Number of volumes whose condition has this reason.", count, with_reason);
+    }
   }
 }
 

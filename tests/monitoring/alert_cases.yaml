@@ -146,6 +146,39 @@ tests:
                 Volume group vg0 on a has 1 degraded volume(s). Reconnect or replace the disk.
               runbook_url: docs/operations/runbook.md#lvmdraiddegraded
 
+  - name: volumes are not healthy
+    interval: 1m
+    input_series:
+      - series: lvmd_reconciler_unhealthy_volumes{node="a", volume_group="vg0", reason="CopiesDiffer"}
+        values: 1x2
+      - series: lvmd_reconciler_unhealthy_volumes{node="a", volume_group="vg0", reason="WritesLost"}
+        values: 1x2
+      - series: lvmd_reconciler_unhealthy_volumes{node="a", volume_group="vg0", reason="LegFailed"}
+        values: 1x2
+    alert_rule_test:
+      - {alertname: LvmdMirrorCopiesDiffer, eval_time: 1m, exp_alerts: []}
+      - alertname: LvmdMirrorCopiesDiffer
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {node: a, volume_group: vg0, reason: CopiesDiffer, severity: warning}
+            exp_annotations:
+              summary: A scrub has found differences between the copies of a mirror.
+              description: >-
+                Volume group vg0 on a has 1 volume(s)
+                on such mirrors. Check the disks.
+              runbook_url: docs/operations/runbook.md#lvmdmirrorcopiesdiffer
+      - {alertname: LvmdVolumeUnhealthy, eval_time: 1m, exp_alerts: []}
+      - alertname: LvmdVolumeUnhealthy
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {node: a, volume_group: vg0, reason: WritesLost, severity: critical}
+            exp_annotations:
+              summary: Volumes are unusable or at risk.
+              description: >-
+                Volume group vg0 on a has 1 volume(s)
+                with WritesLost. Run `lvmctl status` on the node for the remedy.
+              runbook_url: docs/operations/runbook.md#lvmdvolumeunhealthy
+
   - name: a volume stays failed
     interval: 1m
     input_series:

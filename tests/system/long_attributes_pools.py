@@ -31,7 +31,7 @@ def test_an_unmount_reports_lost_writes(host: PoolHost, fs_type: str, options: s
     host.refuses("unmount a", FAILED, "is unmounted, but it has lost writes")
     host.shell("lvextend -q -L 512M vg/fixed")
     host.until("lvmctl list | grep writes-lost")
-    assert "have lost writes: a;" in host.ctl("status").out
+    assert "(a): the volume has lost writes" in host.ctl("status", FAILED).out
     host.ctl("remove a --yes")
     assert "lost writes" not in host.ctl("status").out
 

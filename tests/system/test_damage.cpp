@@ -51,7 +51,7 @@ TEST_CASE(
   CHECK(group_metric("usable") == 1.0);
   const auto check_partial = [&] {
     CHECK(served.becomes(Health::kNotServing, kNoticed));
-    CHECK(served.says("lacks the PVs", 1s));
+    CHECK(served.says("is incomplete", 1s));
     CHECK(group_metric("usable") == 0.0);
     CHECK(group_metric("missing_physical_volumes") == 1.0);
     CHECK(group_metric("degraded_volumes") == 1.0);
@@ -225,12 +225,12 @@ TEST_CASE("health and metrics report degraded and out-of-sync RAID volumes [P-HE
       "vg_damage-twice_rimage_1 && echo \"0 $2 error\" | dmsetup load vg_damage-twice_rimage_1 && "
       "dmsetup resume vg_damage-twice_rimage_1");
   static_cast<void>(shell("dd if=/dev/zero of=/dev/vg_damage/twice bs=1M count=4 oflag=direct"));
-  CHECK(served.says("degraded volumes, which another failure may destroy: twice", kNoticed));
+  CHECK(served.says("degraded volumes (twice)", kNoticed));
   CHECK(served.becomes(Health::kServing, 1s));
   CHECK(group_metric("degraded_volumes") == 1.0);
   CHECK(shell("lvmd health").output.contains("twice"));
   // As the message says.
-  must("lvchange -q --refresh vg_damage/twice");
+  must("lvmctl disk reattach --yes " + served.group().device(1));
   CHECK(served.is_silent_of("degraded", kNoticed));
   CHECK(group_metric("degraded_volumes") == 0.0);
 }

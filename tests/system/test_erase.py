@@ -203,7 +203,7 @@ class Erase(RecoveryCase):
         self.node.shell("lvcreate -q -y -L 8M -n lost vg_n /dev/mapper/pv1")
         self.fill("lost")
         self.node.shell("dmsetup wipe_table pv1")
-        self.until("lvmd health | grep 'lacks the PVs'")
+        self.until("lvmd health | grep 'is incomplete'")
         self.remove("lost", "thick")
         self.node.shell(f"dmsetup load pv1 --table '0 {_PV_SECTORS} linear {_DISK}1 2048' && "
                         "dmsetup resume pv1")

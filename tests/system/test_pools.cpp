@@ -168,13 +168,10 @@ TEST_CASE(
                  kPoolNoticed));
   INFO(pool_status());
   if (pool_status().ends_with("Error"))
-    fixture.check_unusable("error", "cannot read the metadata", "lvconvert --repair vg_pools/pool");
+    fixture.check_unusable("error", "cannot read the metadata", "lvmctl repair vg_pools/pool");
   else
-    fixture.check_unusable("failed", "has failed", "lvconvert --repair vg_pools/pool");
-  must("lvchange -q -an vg_pools/kept vg_pools/pool");
-  must(
-      "lvconvert -q -y --repair vg_pools/pool && env -u DM_DISABLE_UDEV lvchange -q -ay "
-      "vg_pools/kept");
+    fixture.check_unusable("failed", "has failed", "lvmctl repair vg_pools/pool");
+  must("lvmctl repair --yes vg_pools/pool");
   fixture.check_usable();
 }
 
@@ -184,12 +181,10 @@ TEST_CASE("a pool whose metadata can't be written needs a check [P-POOL-1, P-POO
   BrokenMetadata broken{"flakey $4 $5 0 600 1 error_writes"};
   write_to("kept", 2);
   CHECK(eventually([] { return pool_status().contains(" ro "); }, kPoolNoticed));
-  const std::string remedy =
-      R"(--config 'global/thin_check_options=["-q","--clear-needs-check-flag"]')";
+  const std::string remedy = "lvmctl repair vg_pools/pool";
   fixture.check_unusable("needs_check", "needs a check", remedy);
   broken.heal();
-  must("lvchange -q -an vg_pools/kept vg_pools/pool");
-  must("env -u DM_DISABLE_UDEV lvchange -q -ay " + remedy + " vg_pools/kept");
+  must(remedy + " --yes");
   fixture.check_usable();
 }
 

@@ -18,6 +18,7 @@ unit_sources = files(
   'model/test_available.cpp',
   'model/test_csi_options.cpp',
   'model/test_device_class.cpp',
+  'model/test_disk_access.cpp',
   'model/test_kubelet_target.cpp',
   'model/test_layout.cpp',
   'model/test_lvcreate_arguments.cpp',
@@ -234,6 +235,7 @@ unit_sources = files(
   'reconciler/volumes/test_import.cpp',
   'reconciler/volumes/test_source.cpp',
   'lvmctl/test_lvmctl.cpp',
+  'lvmctl/test_placement.cpp',
 )
 unit_deps = [
   controller_app_dep,

@@ -5,8 +5,10 @@
 #include <libmount/libmount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <new>
@@ -216,6 +218,24 @@ Result<std::vector<std::string>> describe_device_node_mounts(std::uint32_t major
   add_node_mounts(mounts, directory_of(major, minor, sources), users);
   sort_and_deduplicate(users);
   return users;
+}
+
+std::string describe_processes_of(DeviceNumber device) {
+  const std::string number = fmt::format(" {}:{} /", device.major, device.minor);
+  const bool is_mounted_here = read_text("/proc/self/mountinfo").contains(number);
+  const auto holds_it = [&](const fs::path& process) {
+    return uses(process, std::array{device}) ||
+           any_open_file(
+               process / "fd",
+               [device](const fs::path& link) { return leads_to_device(link, device); }) ||
+           (!is_mounted_here && read_text(process / "mountinfo").contains(number));
+  };
+  constexpr std::size_t kMostNames = 5;
+  std::vector<std::string> names;
+  for (const Process& each : processes("/proc", holds_it).value_or(std::vector<Process>{}))
+    if (each.pid != ::getpid() && names.size() < kMostNames)
+      names.push_back(fmt::format("{} (pid {})", each.program, each.pid));
+  return fmt::format("{}", fmt::join(names, ", "));
 }
 
 }  // namespace lvmd::filesystem

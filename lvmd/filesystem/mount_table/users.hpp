@@ -56,4 +56,8 @@ struct KernelFiles {
 [[nodiscard]] Result<std::vector<std::string>> describe_device_node_mounts(
     std::uint32_t major, std::uint32_t minor, const KernelFiles& sources = {});
 
+// Names the processes that have the device open, that use its file system, or whose mount namespace
+// has a mount of it, such as "node_exporter (pid 812)". Empty if the caller can see none.
+[[nodiscard]] std::string describe_processes_of(DeviceNumber device);
+
 }  // namespace lvmd::filesystem

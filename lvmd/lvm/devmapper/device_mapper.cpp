@@ -2,6 +2,7 @@
 
 #include <libdevmapper.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdarg>
@@ -153,11 +154,29 @@ void add_device(const LvLayer& device, const model::VolumeDevice& found,
 
 DeviceMapper::DeviceMapper() { dm_log_with_errno_init(&to_log); }
 
+Status DeviceMapper::check_table(std::uint64_t number, const std::string& uuid,
+                                 const std::string& lv_id, model::VgDevices& devices) {
+  ASSIGN_OR_RETURN(const auto below, control_->dependencies(number));
+  const auto is_present = [this](std::uint64_t each) {
+    return present_.contains(each) || (!has_left(each) && present_.insert(each).second);
+  };
+  if (!below.empty() && std::ranges::all_of(below, is_present)) return {};
+  // LVM may have removed the device or replaced its table in the meantime.
+  ASSIGN_OR_RETURN(const auto again, control_->dependencies(number));
+  ASSIGN_OR_RETURN(const auto info, control_->info(number));
+  if (again == below && info && info->uuid == uuid && info->state.live_table)
+    (below.empty() ? devices.disconnected : devices.stale).insert(lv_id);
+  return {};
+}
+
 Status DeviceMapper::add_listed(const ListedDevice& listed, std::string_view vg_id,
                                 const Ids& with_status, model::VgDevices& devices) {
   ASSIGN_OR_RETURN(const auto info, control_->info(listed.number));
   const auto device = info ? parse_device_uuid(info->uuid, vg_id) : std::nullopt;
-  if (!device || device->layer == DeviceLayer::kInner) return {};
+  if (!device) return {};
+  if (info->state.live_table)
+    RETURN_IF_ERROR(check_table(listed.number, info->uuid, device->lv_id, devices));
+  if (device->layer == DeviceLayer::kInner) return {};
   if (device->layer == DeviceLayer::kThinPool) {
     ASSIGN_OR_RETURN(const auto pool, thin_pool(vg_id, device->lv_id));
     if (pool) devices.thin_pools.insert_or_assign(device->lv_id, *pool);
@@ -177,6 +196,7 @@ Result<model::VgDevices> DeviceMapper::devices(std::string_view vg_name, std::st
     ASSIGN_OR_RETURN(control_, DmControl::open());
   }
   ASSIGN_OR_RETURN(const auto listed, control_->list());
+  present_.clear();
   model::VgDevices result;
   const std::string prefix = device_name_prefix(vg_name);
   for (const ListedDevice& each : listed)

@@ -44,11 +44,15 @@ class DeviceMapper {
                                                                     std::string_view lv_id);
 
  private:
+  [[nodiscard]] Status check_table(std::uint64_t number, const std::string& uuid,
+                                   const std::string& lv_id, model::VgDevices& devices);
   [[nodiscard]] Status add_listed(const ListedDevice& listed, std::string_view vg_id,
                                   const Ids& with_status, model::VgDevices& devices);
 
   // Opened by the first call that needs it.
   std::optional<DmControl> control_;
+  // The block devices that the current call of devices() has found.
+  std::set<std::uint64_t> present_;
 };
 
 }  // namespace lvmd::devmapper

@@ -11,6 +11,8 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/files.hpp"
+
 namespace lvmd::devmapper {
 namespace {
 
@@ -97,8 +99,11 @@ Result<DmControl> DmControl::open() {
 Result<std::string_view> DmControl::query(unsigned long command, std::uint64_t number,
                                           std::uint32_t flags) {
   if (buffer_.empty()) buffer_.resize(kFirstListSize);
-  for (;;) {
-    dm_ioctl request = header(buffer_.size(), number);
+  // The buffer may have grown for the list of all devices.
+  constexpr std::size_t kUsualSize = 512;
+  for (std::size_t size = number == 0 ? buffer_.size() : kUsualSize;; size *= 2) {
+    buffer_.resize(std::max(size, buffer_.size()));
+    dm_ioctl request = header(size, number);
     request.flags = flags;
     std::memcpy(buffer_.data(), &request, sizeof request);
     if (::ioctl(fd_.get(), command, buffer_.data()) != 0) {
@@ -112,10 +117,9 @@ Result<std::string_view> DmControl::query(unsigned long command, std::uint64_t n
       const std::size_t begin = std::min<std::size_t>(response.data_start, end);
       return std::string_view{buffer_.data() + begin, end - begin};
     }
-    if (buffer_.size() >= kLargestListSize)
+    if (size >= kLargestListSize)
       return fail(Code::kInternal, "{}: the result is larger than {} MiB", kControl,
                   kLargestListSize >> 20U);
-    buffer_.resize(buffer_.size() * 2);
   }
 }
 
@@ -182,6 +186,30 @@ Result<std::optional<std::uint64_t>> DmControl::number_of(std::string_view name)
   return control_error(errno);
 }
 
+Status DmControl::pause(std::uint64_t number) const {
+  dm_ioctl request = header(sizeof(dm_ioctl), number);
+  request.flags = DM_SUSPEND_FLAG | DM_SKIP_LOCKFS_FLAG | DM_NOFLUSH_FLAG;
+  if (::ioctl(fd_.get(), DM_DEV_SUSPEND, &request) != 0)
+    return fail_errno(errno, "suspend a device");
+  return {};
+}
+
+Status DmControl::disconnect(std::uint64_t number, model::Bytes size, bool read_only) const {
+  struct Table {
+    dm_ioctl request;
+    dm_target_spec target;
+    std::array<char, 8> parameters;
+  } table{};
+  table.request = header(sizeof table, number);
+  table.request.flags = read_only ? DM_READONLY_FLAG : 0;
+  table.request.target_count = 1;
+  table.target.length = size.value / model::kSectorSize;
+  std::ranges::copy("error", &table.target.target_type[0]);
+  if (::ioctl(fd_.get(), DM_TABLE_LOAD, &table) != 0) return fail_errno(errno, "load a table");
+  RETURN_IF_ERROR(pause(number));
+  return resume(number);
+}
+
 Status DmControl::resize(std::uint64_t number, model::Bytes size, bool read_only) const {
   // The kernel returns a table in the layout in which it accepts one.
   struct Table {
@@ -228,6 +256,13 @@ Result<std::optional<DeviceInfo>> DmControl::info(std::uint64_t number) const {
                               .read_only = has(request, DM_READONLY_FLAG),
                               .live_table = has(request, DM_ACTIVE_PRESENT_FLAG),
                               .inactive_table = has(request, DM_INACTIVE_PRESENT_FLAG)}};
+}
+
+bool has_left(std::uint64_t number) {
+  const std::string size =
+      first_line(fmt::format("/sys/dev/block/{}:{}/size", major_of(number), minor_of(number)));
+  // The script with-stand-in leaves one sector.
+  return size.empty() || size == "0" || size == "1";
 }
 
 }  // namespace lvmd::devmapper

@@ -66,6 +66,13 @@ class DmControl {
   // Freezes the file system on the device, waits for its I/O, and queues further I/O.
   [[nodiscard]] Status suspend(std::uint64_t number) const;
 
+  // Queues further I/O, and I/O that waits for space in a thin pool. Freezes no file system.
+  [[nodiscard]] Status pause(std::uint64_t number) const;
+
+  // Replaces the table with one that fails all I/O, which releases the devices below. The device
+  // may be open.
+  [[nodiscard]] Status disconnect(std::uint64_t number, model::Bytes size, bool read_only) const;
+
   // Changes the length of the device's only target. Does not freeze the file system, resumes a
   // suspended device, and leaves no copy of the table in memory. Can block on underlying devices.
   [[nodiscard]] Status resize(std::uint64_t number, model::Bytes size, bool read_only) const;
@@ -85,5 +92,8 @@ class DmControl {
   // The kernel copies the whole buffer on each call, so it grows only when needed.
   std::vector<char> buffer_;
 };
+
+// Returns true if the block device has been removed, although a table may still refer to it.
+[[nodiscard]] bool has_left(std::uint64_t number);
 
 }  // namespace lvmd::devmapper

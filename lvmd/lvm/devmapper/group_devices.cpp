@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/files.hpp"
 #include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 #include "lvmd/model/names.hpp"
 
@@ -128,6 +129,26 @@ Status delete_from_pool(const GroupDevice& thin) {
     return fail(Code::kInternal, "{} has the unexpected table \"{}\"", thin.listed.name, table);
   RETURN_IF_ERROR(remove_devices({thin}));
   return control.send_message(thin.below.front(), "delete" + table.substr(table.find(' ')));
+}
+
+Result<bool> is_closed(dev_t volume) {
+  ASSIGN_OR_RETURN(const auto control, DmControl::open());
+  ASSIGN_OR_RETURN(const auto own, control.info(volume));
+  if (!own || own->state.open_count == 0) return true;
+  ASSIGN_OR_RETURN(const auto above, control.info(holder_or_self(volume)));
+  return own->state.open_count == 1 && above && above->uuid.starts_with("CRYPT-") &&
+         above->state.open_count == 0;
+}
+
+Result<bool> is_connected(dev_t volume) {
+  ASSIGN_OR_RETURN(auto control, DmControl::open());
+  ASSIGN_OR_RETURN(auto below, control.dependencies(volume));
+  for (std::size_t i = 0; i < below.size(); ++i) {
+    if (has_left(below[i])) return false;
+    ASSIGN_OR_RETURN(const auto further, control.dependencies(below[i]));
+    below.insert(below.end(), further.begin(), further.end());
+  }
+  return !below.empty();
 }
 
 }  // namespace lvmd::devmapper

@@ -49,4 +49,10 @@ struct GroupDevice {
 // hold LVM's lock on the VG.
 [[nodiscard]] Status delete_from_pool(const GroupDevice& thin);
 
+// Returns true if nothing has the volume open, apart from its dm-crypt mapping if that is unused.
+[[nodiscard]] Result<bool> is_closed(dev_t volume);
+
+// Returns true if the device and all devices below it refer only to devices that the host has.
+[[nodiscard]] Result<bool> is_connected(dev_t volume);
+
 }  // namespace lvmd::devmapper

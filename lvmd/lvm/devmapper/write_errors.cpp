@@ -5,17 +5,14 @@
 
 #include <cerrno>
 
+#include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
-#include "lib/base/write_error_record.hpp"
 #include "lvmd/lvm/devmapper/dm_control.hpp"
 
 namespace lvmd::devmapper {
 
 Status record_write_error(dev_t device) {
-  const std::filesystem::path path = write_error_record(device);
-  const UniqueFd record{::open(path.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600)};
-  if (!record) return fail_errno(errno, path.string());
-  return {};
+  return record_fault(Fault::kLostWrites, dm_uuid_of(device));
 }
 
 Status record_write_error_if_pool_fails(dev_t device) {
@@ -37,7 +34,8 @@ void forget_write_errors_if_unused(int fd, dev_t device) {
   if (!info || info->state.open_count != 1) return;
   // The kernel keeps an error that nobody has received, even after the last close.
   static_cast<void>(::sync_file_range(fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE));
-  static_cast<void>(::unlink(write_error_record(device).c_str()));
+  for (const Fault fault : {Fault::kLostWrites, Fault::kShutDown, Fault::kErrors})
+    forget_fault(fault, info->uuid);
 }
 
 }  // namespace lvmd::devmapper

@@ -11,7 +11,7 @@
 
 namespace lvmd::devmapper {
 
-// Creates the file of lib/base/write_error_record.hpp.
+// Creates the file of lib/base/fault_record.hpp.
 [[nodiscard]] Status record_write_error(dev_t device);
 
 // Records an error if the thin volume is open, and its pool has begun to fail writes for lack of

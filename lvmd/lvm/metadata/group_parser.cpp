@@ -206,6 +206,7 @@ Result<model::PhysicalVolume> parse_pv(const ConfigSection& section) {
   const auto status = read.unwrap(parse_flags(section, "status", kPvStatus));
   const auto flags = read.unwrap(parse_flags(section, "flags", kPvFlags));
   pv.size = {read.unwrap(section.number("pe_count", UINT32_MAX))};
+  pv.tags = read.unwrap(section.texts("tags"));
   pv.allocatable = has(status, "ALLOCATABLE");
   pv.missing = has(status, "MISSING") || has(flags, "MISSING");
   return read.finish(std::move(pv));
@@ -242,6 +243,7 @@ Status read_head(const ConfigSection& section, VolumeGroupMetadata& group) {
   const auto sectors = read.unwrap(section.number("extent_size", UINT32_MAX));
   const auto policy = read.unwrap(section.text_or_empty("allocation_policy"));
   if (!policy.empty()) group.allocation_policy = policy;
+  group.tags = read.unwrap(section.texts("tags"));
   RETURN_IF_ERROR(read.finish());
   if (sectors == 0) return fail(Code::kUnimplemented, "{}/extent_size is 0", section.path());
   group.extent_size = {sectors * model::kSectorSize};

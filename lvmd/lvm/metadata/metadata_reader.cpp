@@ -99,6 +99,7 @@ Status attach_devices(VolumeGroupMetadata& group, const Scan& scan) {
     // device cannot have outdated data. LVM has the same rule.
     if (pv.missing && (pv.free == pv.size || !holds_metadata(*found))) pv.missing = false;
     if (!pv.missing) pv.device = found->path;
+    pv.paths = {found->path};
   }
   return {};
 }
@@ -183,9 +184,8 @@ model::MetadataCopies MetadataReader::copies() const {
         longest = std::min(longest, max_text_size(*area.header));
         const TextKey key = key_of(*area.header->text);
         if (key != newest_ && std::ranges::find(keys_, key) != keys_.end())
-          damaged.push_back(
-              fmt::format("{}: metadata area at {}: this copy of the metadata is outdated",
-                          device.path, area.range.offset));
+          damaged.push_back(fmt::format("{}: metadata area at {}: {}", device.path,
+                                        area.range.offset, kOutdatedCopy));
       }
     }
   if (longest != std::numeric_limits<std::uint64_t>::max())

@@ -139,6 +139,7 @@ struct VolumeGroupMetadata {
   // The UUIDs of PVs that were not found on any device, although the metadata does not flag them as
   // missing. The caller should query LVM for the devices again.
   std::vector<std::string> unknown_physical_volumes;
+  std::vector<std::string> tags{};
 
   // Returns null if there is no such LV.
   [[nodiscard]] const LvMetadata* find(std::string_view lv_name) const;

@@ -105,8 +105,8 @@ using nlohmann::json;
 
 // The parts of the report and their fields. lv_name is empty for a free area of a PV.
 constexpr std::array<std::pair<const char*, const char*>, 5> kFields{{
-    {"vg", "vg_uuid,vg_name,vg_seqno,vg_extent_size,vg_exported,vg_allocation_policy"},
-    {"pv", "pv_uuid,pv_name,pv_pe_count,pv_pe_alloc_count,pv_allocatable,pv_missing"},
+    {"vg", "vg_uuid,vg_name,vg_seqno,vg_extent_size,vg_exported,vg_allocation_policy,vg_tags"},
+    {"pv", "pv_uuid,pv_name,pv_pe_count,pv_pe_alloc_count,pv_allocatable,pv_missing,pv_tags"},
     {"lv",
      "lv_uuid,lv_name,lv_size,lv_attr,lv_role,lv_layout,lv_tags,pool_lv,origin,origin_size,"
      "lv_parent,lv_kernel_major,lv_kernel_minor,data_percent,metadata_percent"},
@@ -140,6 +140,7 @@ Result<model::VolumeGroup> parse_head(const ReportRow& row) {
   group.seqno = read.unwrap(row.number("vg_seqno"));
   group.extent_size = {read.unwrap(row.number("vg_extent_size"))};
   group.allocation_policy = row.text("vg_allocation_policy").value_or("normal");
+  group.tags = row.list("vg_tags").value_or(std::vector<std::string>{});
   group.source = model::StateSource::kReport;
   if (!read.unwrap(row.text("vg_exported")).empty())
     return fail(Code::kUnavailable,
@@ -158,6 +159,8 @@ Result<model::PhysicalVolume> parse_pv(const ReportRow& row) {
   pv.allocatable = !read.unwrap(row.text("pv_allocatable")).empty();
   pv.missing = !read.unwrap(row.text("pv_missing")).empty();
   auto device = read.unwrap(row.text("pv_name"));
+  pv.tags = row.list("pv_tags").value_or(std::vector<std::string>{});
+  if (device.starts_with('/')) pv.paths = {device};
   if (!pv.missing) pv.device = std::move(device);
   return read.finish(std::move(pv));
 }
@@ -252,6 +255,23 @@ Result<std::map<std::string, std::map<std::uint64_t, model::Extents>>> free_area
   return read.finish(std::move(by_start));
 }
 
+// Sets the PVs of each LV's own segments, and the LVs that it needs.
+void connect_volumes(const json& report, model::VolumeGroup& group) {
+  std::map<std::string, std::vector<std::uint32_t>> disks;
+  for (const ReportRow& row : rows(report, "pvseg"))
+    for (std::uint32_t disk = 0; disk < group.physical_volumes.size(); ++disk)
+      if (group.physical_volumes[disk].id == row.id("pv_uuid").value_or(""))
+        disks[row.name("lv_name").value_or("")].push_back(disk);
+  std::map<std::string, std::vector<std::string>> parts;
+  for (const model::LogicalVolume& lv : group.logical_volumes) parts[lv.part_of].push_back(lv.name);
+  for (model::LogicalVolume& lv : group.logical_volumes) {
+    lv.disks = disks[lv.name];
+    lv.needs = parts[lv.name];
+    if (const std::string& other = lv.pool.empty() ? lv.origin : lv.pool; !other.empty())
+      lv.needs.push_back(other);
+  }
+}
+
 Result<model::VolumeGroup> parse_group(const json& report, const ReportRow& head) {
   auto group = parse_head(head);
   if (!group) return group;
@@ -270,6 +290,7 @@ Result<model::VolumeGroup> parse_group(const json& report, const ReportRow& head
     group->logical_volumes.push_back(std::move(lv));
   }
   std::ranges::sort(group->logical_volumes, {}, &model::LogicalVolume::name);
+  connect_volumes(report, *group);
   return group;
 }
 

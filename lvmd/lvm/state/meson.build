@@ -4,6 +4,7 @@ state = static_library(
   'active_volumes.cpp',
   'device_probe.cpp',
   'device_stack.cpp',
+  'disk_identity.cpp',
   'group_identity.cpp',
   'hidden_devices.cpp',
   'pool_monitoring.cpp',

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <span>
 #include <sstream>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "lib/base/reason.hpp"
 #include "lib/base/run_program.hpp"
 #include "lib/base/split.hpp"
+#include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/group_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/model/device_filter.hpp"
@@ -140,11 +142,13 @@ Result<ProgramOutput> VgDiscovery::run_vgs(const HostScan& host,
   return named;
 }
 
-Result<model::VgAccess> VgDiscovery::identify(const ProgramOutput& printed,
-                                              const std::vector<HostDevice>& devices,
+Result<model::VgAccess> VgDiscovery::identify(const ProgramOutput& printed, const HostScan& host,
                                               bool may_record) {
   auto access = parse_access(printed, volume_group_);
   if (!access) return access;
+  const std::vector<HostDevice>& devices = host.devices;
+  if (printed.out.contains("[unknown]") && devices_file(host.configuration))
+    access->hidden = find_pvs(volume_group_, devices);
   for (std::string& path : access->devices) {
     const dev_t number = device_number_of(path);
     // The reader reports a device that has disappeared.
@@ -180,7 +184,17 @@ Result<model::VgAccess> VgDiscovery::find_group(const HostScan& host,
                                                 std::chrono::milliseconds limit) {
   recorded_ = recorded_uuid(record_);
   ASSIGN_OR_RETURN(const auto printed, run_vgs(host, limit));
-  return identify(printed, host.devices, /*may_record=*/false);
+  return identify(printed, host, /*may_record=*/false);
+}
+
+Status VgDiscovery::check_not_hidden(const HostScan& host) const {
+  if (!devices_file(host.configuration)) return {};
+  const auto found = find_pvs(volume_group_, host.devices);
+  if (found.empty()) return {};
+  return fail(Code::kUnavailable,
+              "LVM's devices file hides volume group {0} on {1}, as it does after the ids of the "
+              "disks have changed: import the devices with `lvm vgimportdevices {0}`",
+              volume_group_, fmt::join(std::views::values(found), ", "));
 }
 
 bool VgDiscovery::record_has_changed() const { return recorded_uuid(record_) != recorded_; }
@@ -200,7 +214,7 @@ Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
   const auto printed = host ? run_vgs(*host, limit) : std::unexpected(host.error());
   next_limit_ =
       has_timed_out(printed) ? std::min(2 * next_limit_, 8 * kDiscoveryTimeout) : kDiscoveryTimeout;
-  if (printed) return identify(*printed, host->devices, /*may_record=*/true);
+  if (printed) return identify(*printed, *host, /*may_record=*/true);
   Error error =
       make_error(Code::kUnavailable, "LVM finds no volume group {} that this host may use: {}",
                  volume_group_, printed.error().message);
@@ -216,6 +230,12 @@ Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
                    "volume group {} was not found on any responsive device. Devices that do not "
                    "respond: {}. Check them in the kernel's log; lvmd continues when they respond",
                    volume_group_, fmt::join(hidden_, ", "));
+  else if (const Status shown = host ? check_not_hidden(*host) : Status{}; !shown)
+    error = shown.error();
+  else if (recorded_ && printed.error().message.contains("not found"))
+    error.message +=
+        ". Its disks are missing: attach them again, or run `lvmctl disk list` and `lvmctl disk "
+        "replace OLD NEW`";
   failure_ =
       std::move(error).because(reason::kVolumeGroupUnavailable).with(key::kVg, volume_group_);
   return std::unexpected(*failure_);

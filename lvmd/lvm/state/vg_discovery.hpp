@@ -82,6 +82,10 @@ class VgDiscovery {
   [[nodiscard]] Result<model::VgAccess> find_group(const HostScan& host,
                                                    std::chrono::milliseconds limit);
 
+  // Call it if LVM does not find the VG. Returns Unavailable, with the remedy, if its disks are
+  // attached and only the devices file hides them [P-COND-6].
+  [[nodiscard]] Status check_not_hidden(const HostScan& host) const;
+
   // Runs an LVM command that changes nothing on the devices of `host`. Does not take LVM's locks.
   [[nodiscard]] Result<ProgramOutput> run_query(const HostScan& host,
                                                 std::vector<std::string> arguments,
@@ -104,8 +108,7 @@ class VgDiscovery {
                                               std::chrono::milliseconds limit) const;
   [[nodiscard]] Result<std::vector<HostDevice>> find_host_devices(
       const std::string& configuration, std::chrono::milliseconds limit) const;
-  [[nodiscard]] Result<model::VgAccess> identify(const ProgramOutput& printed,
-                                                 const std::vector<HostDevice>& devices,
+  [[nodiscard]] Result<model::VgAccess> identify(const ProgramOutput& printed, const HostScan& host,
                                                  bool may_record);
   [[nodiscard]] Result<ProgramOutput> run_lvm(
       std::vector<std::string> arguments, std::chrono::milliseconds limit,

@@ -5,13 +5,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/fault_record.hpp"
+#include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
+#include "lvmd/lvm/metadata/group_parser.hpp"
 #include "lvmd/lvm/report/report_reader.hpp"
 #include "lvmd/lvm/state/active_volumes.hpp"
 #include "lvmd/lvm/state/device_stack.hpp"
+#include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/group_identity.hpp"
 #include "lvmd/model/device_filter.hpp"
+#include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/health.hpp"
+#include "lvmd/model/names.hpp"
 
 namespace lvmd::state {
 namespace {
@@ -50,6 +56,8 @@ model::LogicalVolume volume(const metadata::LvMetadata& lv,
   const auto device = active.device(lv);
   const bool shows_usage = lv.kind == metadata::LvKind::kThinPool && pool_state != nullptr;
   const model::Extents size = role == model::LvRole::kCowSnapshot ? lv.origin_size : lv.size;
+  std::vector<std::string> needs = lv.needs;
+  needs.insert(needs.end(), lv.raid_metadata.begin(), lv.raid_metadata.end());
   return {
       .name = lv.name,
       .id = lv.id,
@@ -69,7 +77,16 @@ model::LogicalVolume volume(const metadata::LvMetadata& lv,
       .pool_condition = shows_usage ? std::optional{pool_condition(lv, *pool_state)} : std::nullopt,
       .has_pending_message = shows_usage && is_pending(lv, *pool_state),
       .redundancy = active.redundancy(lv),
-      .partial = lv.partial};
+      .partial = lv.partial,
+      .disks = {lv.pv_indexes.begin(), lv.pv_indexes.end()},
+      .needs = std::move(needs)};
+}
+
+void add_disk_access(model::VolumeGroup& group, const model::VgDevices& devices) {
+  for (model::LogicalVolume& lv : group.logical_volumes)
+    lv.has_stale_table =
+        (lv.role == model::LvRole::kThin ? devices.disconnected : devices.stale).contains(lv.id);
+  model::derive_disk_access(group);
 }
 
 }  // namespace
@@ -83,10 +100,12 @@ model::VolumeGroup assemble(const metadata::VolumeGroupMetadata& metadata,
                            .extent_size = metadata.extent_size,
                            .allocation_policy = metadata.allocation_policy,
                            .physical_volumes = metadata.physical_volumes,
-                           .source = model::StateSource::kMetadata};
+                           .source = model::StateSource::kMetadata,
+                           .tags = metadata.tags};
   group.logical_volumes.reserve(metadata.logical_volumes.size());
   for (const metadata::LvMetadata& lv : metadata.logical_volumes)
     group.logical_volumes.push_back(volume(lv, metadata, active));
+  add_disk_access(group, devices);
   return group;
 }
 
@@ -100,6 +119,18 @@ bool has_transaction_mismatch(const model::VolumeGroup& group) {
     return lv.pool_condition &&
            lv.pool_condition->health() == model::PoolHealth::kTransactionMismatch;
   });
+}
+
+// Adds what udev and lvmd's own records know.
+void add_host_state(model::VolumeGroup& group, const model::VgAccess& access) {
+  for (model::PhysicalVolume& pv : group.physical_volumes) {
+    pv.hidden = pv.missing && pv.paths.empty() && access.hidden.contains(pv.id);
+    if (pv.hidden) pv.paths = {access.hidden.at(pv.id)};
+    if (!pv.paths.empty()) pv.paths = identify_disk(pv.paths.front()).paths;
+  }
+  for (model::LogicalVolume& lv : group.logical_volumes)
+    if (lv.role == model::LvRole::kThinPool && !lv.pool_condition)
+      lv.activation_failed = has_fault(Fault::kNotActivated, metadata_uuid(group, lv));
 }
 
 bool has_copies(const model::LogicalVolume& lv) {
@@ -127,7 +158,9 @@ model::VgState VgReader::read(const model::VgAccess& access,
   if (state.group && !access.uuid.empty())
     if (const auto same = check_uuid(volume_group_, access.uuid, state.group->id); !same)
       state.group = std::unexpected(same.error());
-  if (state.group) state.group->copies = metadata_.copies();
+  if (!state.group) return state;
+  state.group->copies = metadata_.copies();
+  add_host_state(*state.group, access);
   return state;
 }
 
@@ -185,6 +218,8 @@ Result<model::VolumeGroup> VgReader::read_report(const model::VgAccess& access,
   auto group = report::parse_report(*report, volume_group_);
   if (!group) return group;
   RETURN_IF_ERROR(add_kernel_state(*group));
+  ASSIGN_OR_RETURN(const auto devices, device_mapper_.devices(volume_group_, group->id, {}));
+  add_disk_access(*group, devices);
   return group;
 }
 
@@ -203,6 +238,22 @@ Status VgReader::add_kernel_state(model::VolumeGroup& group) {
     }
   }
   return {};
+}
+
+std::string metadata_uuid(const model::VolumeGroup& group, const model::LogicalVolume& pool) {
+  const model::LogicalVolume* const metadata = group.find(pool.name + "_tmeta");
+  return model::dm_device_uuid(group.id, (metadata != nullptr ? *metadata : pool).id);
+}
+
+Result<model::VolumeGroup> read_backup(const std::string& directory,
+                                       const std::string& volume_group) {
+  const std::string text = read_text(directory + "/" + volume_group);
+  ASSIGN_OR_RETURN(const auto tree, metadata::ConfigTree::parse(text));
+  ASSIGN_OR_RETURN(auto group, metadata::parse_group(tree, volume_group, ""));
+  for (model::PhysicalVolume& pv : group.physical_volumes) pv.missing = true;
+  ASSIGN_OR_RETURN(const auto devices,
+                   devmapper::DeviceMapper{}.devices(volume_group, group.id, {}));
+  return assemble(group, devices);
 }
 
 }  // namespace lvmd::state

@@ -22,6 +22,11 @@ namespace lvmd::state {
 [[nodiscard]] model::VolumeGroup assemble(const metadata::VolumeGroupMetadata& metadata,
                                           const model::VgDevices& devices);
 
+// Returns the UUID under which Fault::kNotActivated is recorded. A repair replaces the pool's
+// metadata LV, and so ends that fault.
+[[nodiscard]] std::string metadata_uuid(const model::VolumeGroup& group,
+                                        const model::LogicalVolume& pool);
+
 // The timeout for `lvm fullreport`.
 inline constexpr std::chrono::seconds kReportTimeout{30};
 
@@ -76,5 +81,9 @@ class VgReader {
   bool report_failed_ = false;
   bool report_logged_ = false;
 };
+
+// Reads a volume group whose disks are all missing from LVM's last backup of its metadata.
+[[nodiscard]] Result<model::VolumeGroup> read_backup(const std::string& directory,
+                                                     const std::string& volume_group);
 
 }  // namespace lvmd::state

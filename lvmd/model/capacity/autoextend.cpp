@@ -59,6 +59,15 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
   const std::string name = fmt::format("{}/{}", group.name, target.name);
   const Bytes erasing = thick_under_erasure(group);
   PoolExtension extension;
+  if (const Status complete = check_complete(group); !complete) {
+    if (pool->usage->data_percent >= settings.threshold_percent ||
+        pool->usage->metadata_percent >= metadata_threshold(settings))
+      extension.obstacle = fmt::format("thin pool {} has reached its threshold and cannot grow: {}",
+                                       name, complete.error().message);
+    return extension;
+  }
+  // An extension would reconnect the pool while its volumes are in use [P-COND-2].
+  if (pool->disk_access == DiskAccess::kStale) return extension;
   if (pool->usage->metadata_percent >= metadata_threshold(settings)) {
     // Full metadata can damage the pool, so it may take the reserve. LVM extends its spare too.
     extension.metadata =

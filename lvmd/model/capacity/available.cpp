@@ -14,6 +14,7 @@
 
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/condition.hpp"
 
 namespace lvmd::model {
 namespace {
@@ -118,13 +119,19 @@ Bytes size_by(decltype(guaranteed_extents_per_area)& rows, const VolumeGroup& gr
               Layout layout) {
   if (layout.policy.empty()) layout.policy = group.allocation_policy;
   // An lvcreate operand that matches no known PV path may refer to any PV.
-  const auto is_unknown = [&group](const std::string& device) {
-    return std::ranges::count(group.physical_volumes, device, &PhysicalVolume::device) == 0;
+  const auto is_called = [](const PhysicalVolume& pv, const std::string& path) {
+    return pv.device == path || std::ranges::count(pv.paths, path) != 0;
+  };
+  const auto is_unknown = [&](const std::string& path) {
+    return std::ranges::none_of(group.physical_volumes,
+                                [&](const auto& pv) { return is_called(pv, path); });
   };
   const bool all = layout.devices.empty() || std::ranges::any_of(layout.devices, is_unknown);
   std::vector<FreeAreas> pvs;
   for (const PhysicalVolume& pv : group.physical_volumes)
-    if (is_usable(pv) && (all || std::ranges::count(layout.devices, pv.device) > 0))
+    if (is_usable(pv) && (all || std::ranges::any_of(layout.devices, [&](const auto& path) {
+                            return is_called(pv, path);
+                          })))
       pvs.push_back(free_areas_of(pv));
   return to_bytes({rows(pvs, layout, group.extent_size) * layout.stripes}, group.extent_size);
 }
@@ -170,12 +177,11 @@ Bytes max_possible_size(const VolumeGroup& group, const Layout& layout) {
 Status check_complete(const VolumeGroup& group) {
   std::vector<std::string> missing;
   for (const PhysicalVolume& pv : group.physical_volumes)
-    if (pv.missing) missing.push_back(pv.id);
+    if (pv.missing) missing.push_back(condition_of(group, pv).message);
   if (missing.empty()) return {};
   return fail(Code::kUnavailable,
-              "volume group {} lacks the PVs {}, and LVM refuses to change it: restore them "
-              "(vgextend --restoremissing), or remove them from the VG (vgreduce --removemissing)",
-              group.name, fmt::join(missing, ", "));
+              "volume group {} is incomplete, so LVM creates and expands nothing in it: {}",
+              group.name, fmt::join(missing, "; "));
 }
 
 Status check_pool_space(const VolumeGroup& group, const ThinPoolTarget& pool) {

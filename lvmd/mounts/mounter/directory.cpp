@@ -216,4 +216,12 @@ void remove_empty_file(const Entry& file) {
   static_cast<void>(::unlinkat(file.parent.get(), file.name.c_str(), 0));
 }
 
+void renew_if_empty(const Entry& directory) {
+  const int parent = directory.parent.get();
+  const char* const name = directory.name.c_str();
+  if (struct stat status{}; ::fstatat(parent, name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+                            ::unlinkat(parent, name, AT_REMOVEDIR) == 0)
+    static_cast<void>(::mkdirat(parent, name, status.st_mode & ACCESSPERMS));
+}
+
 }  // namespace lvmd::mounts::mounter

@@ -71,4 +71,8 @@ void remove_if_empty(const Entry& directory);
 // Leaves a mount point and anything else.
 void remove_empty_file(const Entry& file);
 
+// Replaces an empty directory with a new one. The kernel then detaches the copies of its former
+// mount that other mount namespaces have, and releases the device unless files are open [P-COND-4].
+void renew_if_empty(const Entry& directory);
+
 }  // namespace lvmd::mounts::mounter

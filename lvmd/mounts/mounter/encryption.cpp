@@ -10,6 +10,7 @@
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/filesystem/content/signatures.hpp"
+#include "lvmd/filesystem/mount_table/users.hpp"
 #include "lvmd/lvm/devmapper/crypt_mapping.hpp"
 #include "lvmd/mounts/mounter/luks.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
@@ -46,11 +47,14 @@ Result<bool> is_new(const OpenVolume& lv) {
 Status remove_mapping(const devmapper::CryptMapping& mapping, std::string_view volume) {
   ASSIGN_OR_RETURN(const bool removed, mapping.remove());
   if (removed) return {};
+  const std::string holder = filesystem::describe_processes_of(
+      {.major = mapping.state().major, .minor = mapping.state().minor});
   return fail(Code::kFailedPrecondition,
-              "a process or another mount namespace keeps encrypted volume {} open, so its key "
-              "stays in the kernel: stop that process, and try again",
-              volume)
-      .because(reason::kMountBusy);
+              "{} keeps encrypted volume {} open, so its key stays in the kernel: stop that "
+              "process, and try again",
+              holder.empty() ? "a process or another mount namespace" : holder, volume)
+      .because(reason::kMountBusy)
+      .with(key::kHolder, holder);
 }
 
 Status format(const OpenVolume& lv, const internal::VolumeDevice& device,

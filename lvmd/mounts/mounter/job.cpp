@@ -12,6 +12,7 @@
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/encryption.hpp"
 #include "lvmd/mounts/mounter/expansion.hpp"
+#include "lvmd/mounts/mounter/faults.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/mounting.hpp"
 #include "lvmd/mounts/mounter/staging.hpp"
@@ -87,6 +88,8 @@ Status dispatch(const internal::MountJob& job, internal::MountReply& reply) {
   const Unthrottled unthrottled{
       job.has_usage() ? std::nullopt
                       : std::optional{model::VolumeName{device.volume_group(), device.name()}}};
+  if (job.has_stage() || job.has_publish()) RETURN_IF_ERROR(recover_volume(device, kubelet));
+  if (job.has_mount()) RETURN_IF_ERROR(recover_volume(device, {}));
   switch (job.job_case()) {
     case internal::MountJob::kMount:
       return put(unlocked(job.mount().device(), job.passphrase(), job.mount().format(),

@@ -6,6 +6,8 @@ mounter = static_library(
   'directory.cpp',
   'encryption.cpp',
   'expansion.cpp',
+  'faults.cpp',
+  'fsck.cpp',
   'job.cpp',
   'luks.cpp',
   'mounted.cpp',

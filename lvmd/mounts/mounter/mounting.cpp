@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "lib/base/failpoint.hpp"
+#include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
@@ -22,6 +23,7 @@
 #include "lvmd/filesystem/mount_table/mount_table.hpp"
 #include "lvmd/mounts/mounter/bind.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
+#include "lvmd/mounts/mounter/faults.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/volume.hpp"
 
@@ -202,7 +204,15 @@ class Mounting {
   }
 
   Failure refused(int error) const {
-    std::string hint = "see the kernel's log";
+    if (error == EUCLEAN || error == EBADMSG)
+      return fail(Code::kFailedPrecondition,
+                  "the kernel did not mount volume {}, because its file system ({}) is damaged",
+                  volume_.name, fs_type_)
+          .because(reason::kFileSystemDamaged)
+          .with(key::kTarget, request_.target);
+    // A wrong option, a full pool and other damage cause the same errors.
+    std::string hint =
+        fmt::format("if the kernel's log reports damage, run `lvmctl repair {}`", volume_.name);
     if (error == EBUSY)
       hint = "it may be mounted read-only elsewhere, which prevents a read-write mount";
     if (error == EEXIST) hint = "a file system with the same UUID may be mounted";
@@ -267,7 +277,18 @@ class Mounting {
 
 Result<internal::MountedVolume> mount_as_requested(const OpenVolume& volume,
                                                    const MountRequest& request) {
-  return Mounting{volume, request}.run();
+  RETURN_IF_ERROR(check_file_system_runs(volume));
+  auto mounted = Mounting{volume, request}.run();
+  if (!mounted && mounted.error().reason == reason::kFileSystemDamaged) {
+    update_fault(Fault::kDamaged, volume.uuid, true);
+    mounted.error().message += fmt::format(
+        ". `lvmctl repair {}` runs the repair, after a snapshot if possible", volume.name);
+  }
+  if (!mounted || request.bind_from) return mounted;
+  if (!mounted->read_only()) forget_fault(Fault::kDamaged, volume.uuid);
+  // If another mount namespace has kept the file system, the kernel has not started it again.
+  RETURN_IF_ERROR(check_file_system_runs(volume));
+  return mounted;
 }
 
 Result<internal::Mounts> mount_volume(const internal::MountVolume& job,

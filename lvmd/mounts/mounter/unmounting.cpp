@@ -25,6 +25,7 @@
 #include "lvmd/lvm/devmapper/dm_control.hpp"
 #include "lvmd/lvm/devmapper/write_errors.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
+#include "lvmd/mounts/mounter/faults.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
 #include "lvmd/mounts/mounter/unthrottled.hpp"
@@ -90,8 +91,9 @@ Result<Entry> open_entry(const filesystem::MountTarget& mount_target, const Moun
 }
 
 void remove(const Entry& entry, const MountPointKind& kind) {
-  if (!kind.is_removed) return;
-  if (kind.is_file)
+  if (!kind.is_removed)
+    renew_if_empty(entry);
+  else if (kind.is_file)
     remove_empty_file(entry);
   else
     remove_if_empty(entry);
@@ -166,10 +168,12 @@ Result<bool> unmount_one(const ListedMount& below, const filesystem::MountTarget
   if (!unmounted && errno != EINVAL && errno != ENOENT)
     return fail_errno(errno, fmt::format("unmount {}", below.target));
   failpoint("mounter.gone");
-  if (unmounted && kind.is_flushed)
+  remove(*entry, kind);
+  if (unmounted && kind.is_flushed) {
+    forget_faults_of_mount(below.point);
     if (const Status prepared = prepare_next_mount(below.point); !prepared)
       log::warning(prepared.error().message);
-  remove(*entry, kind);
+  }
   return unmounted ? true : check_gone(below);
 }
 

@@ -11,11 +11,13 @@
 
 #include "lib/base/attributes.hpp"
 #include "lib/base/failpoint.hpp"
+#include "lib/base/fault_record.hpp"
 #include "lib/base/reason.hpp"
-#include "lib/base/write_error_record.hpp"
 #include "lib/fs_types/fs_type.hpp"
+#include "lib/fs_types/repair.hpp"
 #include "lvmd/ipc/kubelet.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
+#include "lvmd/mounts/mounter/faults.hpp"
 #include "lvmd/mounts/mounter/mounted.hpp"
 #include "lvmd/mounts/mounter/published_device.hpp"
 #include "lvmd/mounts/mounter/volume.hpp"
@@ -41,7 +43,8 @@ Status fill_in_errors(const ListedMount& mount, const OpenVolume& volume, int ro
       ::open(fmt::format("/proc/self/fd/{}", root).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (!directory && errno != EIO) return fail_errno(errno, mount.target);
   // An xfs that the kernel has shut down cannot be opened; an ext4 has an option since Linux 6.15.
-  if (!directory || has_option(mount, kShutDown)) add_error(usage, kShutDown, 1);
+  if (!directory || has_option(mount, kShutDown) || fs_types::has_shut_down(mount.point.target))
+    add_error(usage, kShutDown, 1);
   const fs_types::FsType* const type = fs_types::find(mount.point.fs_type);
   if (!directory || type == nullptr) return {};
   ASSIGN_OR_RETURN(const auto errors,
@@ -118,7 +121,7 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
   usage.set_read_only(volume.read_only);
   const dev_t lv =
       filesystem::to_dev_t({.major = job.device().major(), .minor = job.device().minor()});
-  if (has_lost_writes(lv)) add_error(usage, "lost_writes", 1);
+  if (has_fault(Fault::kLostWrites, dm_uuid_of(lv))) add_error(usage, "lost_writes", 1);
   if (published) {
     ASSIGN_OR_RETURN(const auto is_there, is_published_at(volume, *published));
     if (!is_there) return not_mounted(volume, target);
@@ -131,7 +134,11 @@ Result<v1::GetUsageResponse> usage_of(const internal::GetUsage& job,
       target.empty() ? mounts.begin() : std::ranges::find(mounts, target, &ListedMount::target);
   if (mount == mounts.end() && !target.empty()) return not_mounted(volume, target);
   if (mount == mounts.end()) return usage;
+  const int without_mount = usage.errors_size();
   RETURN_IF_ERROR(fill_in_mount(*mount, volume, roots, usage));
+  const bool runs = check_file_system_runs(volume).has_value();
+  update_fault(Fault::kShutDown, volume.uuid, !runs);
+  update_fault(Fault::kErrors, volume.uuid, runs && usage.errors_size() > without_mount);
   return usage;
 }
 

@@ -114,7 +114,7 @@ Status locate_volume(const model::ClassCatalog& catalog, const volumes::ReadMode
                                     job.operation() == v1::OPERATION_BACKUP ? volumes::Reads::kYes
                                                                             : volumes::Reads::kNo));
   job.set_only_files(caller != model::Caller::kRoot && !model::is_object_uid(device.name()));
-  RETURN_IF_ERROR(volumes::check_active(device));
+  RETURN_IF_ERROR(volumes::check_accessible(device));
   if (job.operation() == v1::OPERATION_BACKUP && device.writable())
     return fail(Code::kFailedPrecondition,
                 "volume {} is writable: create a read-only snapshot and back that up",

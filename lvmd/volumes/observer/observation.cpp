@@ -116,6 +116,8 @@ constexpr auto kDiscoveryInterval = 500ms;
 // The retry delay after discovery has timed out.
 constexpr auto kDiscoveryRetry = 1s;
 constexpr auto kReportRetry = 10s;
+// LVM commits a change on one disk after the other.
+constexpr auto kCommitTime = 500ms;
 
 bool has_same_devices(const std::optional<Result<model::VolumeGroup>>& before,
                       const std::optional<Result<model::VolumeGroup>>& now) {
@@ -131,6 +133,7 @@ Observation::Observation(std::string volume_group, std::string lvm_path)
 
 void Observation::set_access(Result<model::VgAccess> access, Clock::time_point now) {
   pv_numbers_.clear();
+  is_access_fresh_ = true;
   monitoring_.forget_pools();
   has_duplicates_ = !access && access.error().code == Code::kFailedPrecondition;
   if (access) {
@@ -208,7 +211,12 @@ std::optional<model::VgState> Observation::read(Clock::time_point now,
   if (std::exchange(stale_, false))
     log::notice(fmt::format("the state of volume group {} can be read again", name_),
                 {{log::kVg, name_}});
+  if (state.group && awaits_new_disk(*state.group)) {
+    request_discovery(now);
+    return std::nullopt;
+  }
   if (state.group) {
+    omit_unconfirmed_damage(*state.group, now);
     monitoring_.set_pools(state::active_pools(*state.group), now);
     state.group->unmonitored_pools = monitoring_.unmonitored();
   }
@@ -217,6 +225,26 @@ std::optional<model::VgState> Observation::read(Clock::time_point now,
   // Query LVM only if the PVs have changed, so that a missing PV does not cause repeated queries.
   if (changed && !has_same_devices(before, last_)) mark_devices_changed(now);
   return changed;
+}
+
+bool Observation::awaits_new_disk(const model::VolumeGroup& group) {
+  if (std::exchange(is_access_fresh_, false) || !last_ || !*last_) return false;
+  return std::ranges::any_of(group.physical_volumes, [this](const model::PhysicalVolume& pv) {
+    return pv.missing &&
+           std::ranges::count((*last_)->physical_volumes, pv.id, &model::PhysicalVolume::id) == 0;
+  });
+}
+
+void Observation::omit_unconfirmed_damage(model::VolumeGroup& group, Clock::time_point now) {
+  auto& damaged = group.copies.damaged;
+  const auto is_outdated = [](const std::string& copy) {
+    return copy.ends_with(metadata::kOutdatedCopy);
+  };
+  if (!damaged || std::ranges::none_of(*damaged, is_outdated)) return outdated_since_.reset();
+  if (!outdated_since_) outdated_since_ = now;
+  if (now >= *outdated_since_ + kCommitTime) return;
+  std::erase_if(*damaged, is_outdated);
+  due_ = first_event_ = *outdated_since_ + kCommitTime;
 }
 
 void Observation::mark_devices_changed(Clock::time_point now) {

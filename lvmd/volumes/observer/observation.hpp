@@ -147,6 +147,10 @@ class Observation {
 
  private:
   [[nodiscard]] std::optional<model::VgState> state_if_changed(model::VgState state);
+  // True if a PV seems to be missing only because it was added after the last discovery.
+  [[nodiscard]] bool awaits_new_disk(const model::VolumeGroup& group);
+  // Reports an outdated copy of the metadata only if a second reading finds it too.
+  void omit_unconfirmed_damage(model::VolumeGroup& group, Clock::time_point now);
   // Schedules a read of the VG, but no dmeventd query.
   void schedule_read(Clock::time_point now);
 
@@ -164,6 +168,9 @@ class Observation {
   std::optional<Result<model::VolumeGroup>> last_;
   // True if the last read failed and `last_` is kept from an earlier one.
   bool stale_ = false;
+  // True from a discovery until the next read.
+  bool is_access_fresh_ = false;
+  std::optional<Clock::time_point> outdated_since_;
   std::optional<Clock::time_point> due_;
   Clock::time_point first_event_{};
   Clock::time_point postponed_until_ = Clock::time_point::min();

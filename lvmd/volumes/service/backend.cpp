@@ -43,6 +43,15 @@ void keep_small_changes(const model::ClassCatalog& catalog, const proto::WatchIt
     after.set_metadata_percent(before.metadata_percent());
 }
 
+// Summarizes the changes of a group to which its worker must react.
+std::string recovery_inputs(const model::VolumeGroup& group) {
+  std::string summary = group.name;
+  for (const model::PhysicalVolume& pv : group.physical_volumes) summary += " " + pv.device;
+  for (const model::LogicalVolume& lv : group.logical_volumes)
+    if (lv.disk_access == model::DiskAccess::kStale || lv.activation_failed) summary += lv.id;
+  return summary;
+}
+
 }  // namespace
 
 bool is_significant_change(const model::ClassCatalog& catalog, const proto::WatchResponse& sent,
@@ -267,11 +276,12 @@ void Backend::trigger_recovery() {
   {
     const std::lock_guard configuration{configuration_mutex_};
     const std::lock_guard lock{usable_mutex_};
-    std::set<std::string> usable;
+    std::map<std::string, std::string> usable;
     for (const auto& [name, worker] : workers_) {
-      if (!read_model_.group(name)) continue;
-      usable.insert(name);
-      if (!usable_.contains(name)) recovering.push_back(worker);
+      const auto group = read_model_.group(name);
+      if (!group) continue;
+      usable[name] = recovery_inputs(**group);
+      if (usable[name] != usable_[name]) recovering.push_back(worker);
     }
     usable_ = std::move(usable);
   }

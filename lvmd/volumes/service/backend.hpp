@@ -117,9 +117,9 @@ class Backend {
   // uses them.
   std::vector<std::shared_ptr<WorkerClient>> retired_;
   std::vector<std::shared_ptr<ObserverClient>> retired_observers_;
-  // The VGs that were usable at the last check.
+  // The VGs that were usable at the last check, each with a summary of its disks.
   std::mutex usable_mutex_;
-  std::set<std::string> usable_;
+  std::map<std::string, std::string> usable_;
   std::mutex steps_mutex_;
   std::condition_variable_any steps_;
   std::uint64_t steps_begun_ = 0;

@@ -13,13 +13,12 @@
 #include "lib/base/clock.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
-#include "lib/base/write_error_record.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/health.hpp"
-#include "lvmd/model/names.hpp"
+#include "lvmd/volumes/service/conditions.hpp"
 
 namespace lvmd::volumes {
 namespace {
@@ -56,16 +55,23 @@ bool lacks_metadata_space(const model::VolumeGroup& group, const model::LogicalV
   return free <= 0.25 && free * static_cast<double>(metadata->size.value) <= 4 << 20;
 }
 
-std::string lost_writes_warning(const model::VolumeGroup& group) {
+// Describes the first problem of a volume that no warning of the group explains. gRPC's metadata
+// has no room for more.
+std::string volume_warning(const model::VolumeGroup& group, const std::string& explained) {
+  model::Condition first;
   std::vector<std::string> names;
-  for (const model::LogicalVolume& lv : group.logical_volumes)
-    if (lv.is_active() && has_lost_writes(model::dm_device_uuid(group.id, lv.id)))
-      names.push_back(lv.name);
+  for (const model::LogicalVolume& lv : group.logical_volumes) {
+    const auto condition = reported_condition(group, lv, /*is_changing=*/true);
+    if (!condition || explained.contains(condition->message)) continue;
+    if (condition->state > first.state) {
+      first = *condition;
+      names.clear();
+    }
+    if (condition->message == first.message) names.push_back(lv.name);
+  }
   if (names.empty()) return {};
-  return fmt::format(
-      "volume group {} has volumes that have lost writes: {}; make space in the pool or repair the "
-      "disk, restart their pods or mount them again, and check their data",
-      group.name, list(names));
+  return fmt::format("volume group {} has {} volumes ({}): {}", group.name, to_string(first.state),
+                     list(names), first.message);
 }
 }  // namespace
 
@@ -83,10 +89,12 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
   if (const auto degraded = model::degraded_volumes(group); !degraded.empty())
     warnings.push_back(
         {.subject = "degraded volumes",
-         .text = fmt::format("volume group {} has degraded volumes, which another failure may "
-                             "destroy: {}; if the disk works again, reactivate it (lvchange "
-                             "--refresh), otherwise replace it (lvconvert --repair)",
-                             group.name, list(degraded))});
+         .text = fmt::format("volume group {} has degraded volumes ({}): {}", group.name,
+                             list(degraded),
+                             condition_of(group, *group.find(degraded.front())).message)});
+  for (const model::PhysicalVolume& pv : group.physical_volumes)
+    if (model::Condition disk = condition_of(group, pv); !disk.is_healthy() && !pv.has_failed_leg)
+      warnings.push_back({.subject = "disk " + pv.id, .text = std::move(disk.message)});
   if (const auto syncing = model::out_of_sync_volumes(group); !syncing.empty())
     warnings.push_back(
         {.subject = "volumes out of sync",
@@ -95,11 +103,8 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
                              "name,sync_percent,raid_sync_action {})",
                              group.name, list(syncing), group.name)});
   for (const std::string& pool : pools_of(group, catalog, &model::is_out_of_data_space))
-    warnings.push_back(
-        {.subject = fmt::format("data space of {}", pool),
-         .text = fmt::format("thin pool {0}/{1} is out of data space: extend it (lvextend "
-                             "--size +1G {0}/{1}), or remove volumes",
-                             group.name, pool)});
+    warnings.push_back({.subject = fmt::format("data space of {}", pool),
+                        .text = condition_of(group, *group.find(pool)).message});
   for (const std::string& pool : pools_of(group, catalog, [&](const model::LogicalVolume& each) {
          return lacks_metadata_space(group, each);
        }))
@@ -324,7 +329,7 @@ std::string HealthTracker::warnings_of(const Service& service) const {
     warning = fmt::format("volume group {} has {}", service.volume_group, warning);
   for (const GroupWarning& known : service.warnings) append(warning, known.text);
   if (const auto group = read_model_.group(service.volume_group))
-    append(warning, lost_writes_warning(**group));
+    append(warning, volume_warning(**group, warning));
   if (mount_warning_) append(warning, mount_warning_(service.volume_group));
   // gRPC metadata is small, so report only the first failure. The log has all of them.
   if (const auto failures = processes_.worker_warnings(service.volume_group); !failures.empty()) {

@@ -3,6 +3,7 @@ volume_service = static_library(
   'volume_service',
   'backend.cpp',
   'change_call.cpp',
+  'conditions.cpp',
   'health_tracker.cpp',
   'lv_service.cpp',
   'module.cpp',

@@ -18,6 +18,7 @@
 #include "lvmd/model/tags.hpp"
 #include "lvmd/server/rpc.hpp"
 #include "lvmd/volumes/service/change_call.hpp"
+#include "lvmd/volumes/service/conditions.hpp"
 #include "lvmd/volumes/service/status_service.hpp"
 
 namespace lvmd::volumes {
@@ -46,6 +47,10 @@ void add_group_conditions(Backend& backend, v1::ListVolumesResponse& response) {
         static_cast<std::uint32_t>(model::degraded_volumes(**group).size()));
     condition.set_blocked_pools(model::count_blocked_pools(**group, *catalog));
     condition.set_unenforced_volumes(cgroup::IoMax{catalog->io_cgroups}.count_problems(**group));
+    for (const model::LogicalVolume& lv : (*group)->logical_volumes)
+      if (const auto own = reported_condition(**group, lv, /*is_changing=*/false);
+          own && !own->is_healthy())
+        ++(*condition.mutable_unhealthy_volumes())[std::string{own->reason}];
   }
 }
 

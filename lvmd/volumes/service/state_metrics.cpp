@@ -9,11 +9,14 @@
 #include <utility>
 
 #include "lib/base/attributes.hpp"
+#include "lib/base/disks.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lvmd/cgroup/io_max.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/tags.hpp"
+#include "lvmd/volumes/service/conditions.hpp"
 #include "lvmd/volumes/service/health_tracker.hpp"
 #include "lvmd/volumes/service/responses.hpp"
 
@@ -90,9 +93,7 @@ void add_classes(const model::ClassCatalog& catalog, const ReadModel& read_model
 
 std::string_view state_of_pool(const model::VolumeGroup& group, const model::ThinPoolTarget& pool) {
   const auto found = model::find_thin_pool(group, pool);
-  if (!found) return "missing";
-  if (!(*found)->pool_condition) return "inactive";
-  return model::to_string((*found)->pool_condition->health());
+  return found ? model::state_of_pool(**found) : "missing";
 }
 
 // Skips the pools of a VG that cannot be read.
@@ -142,6 +143,43 @@ void add_features(const model::ClassCatalog& catalog, const ReadModel& read_mode
   for (Gauges* const gauges : {&users, &blocked, &unenforced}) gauges->move_to(families);
 }
 
+void add_conditions(const ReadModel& read_model, const std::vector<GroupActivity>& groups,
+                    std::vector<prometheus::MetricFamily>& families) {
+  Gauges conditions{"lvmd_conditions", "Disks, thin pools and volumes by their condition."};
+  Gauges scrubbed{"lvmd_volume_group_last_scrub_timestamp_seconds",
+                  "Unix time at which the last complete scrub of the mirrors ended."};
+  for (const GroupActivity& activity : groups) {
+    const auto group = read_model.group(activity.volume_group);
+    if (!group) continue;
+    std::map<std::array<std::string, 3>, std::uint64_t> counts;
+    const auto count = [&counts](const char* kind, const model::Condition& condition) {
+      ++counts[{kind, std::string{to_string(condition.state)}, std::string{condition.reason}}];
+    };
+    for (const model::PhysicalVolume& pv : (*group)->physical_volumes)
+      count("disk", condition_of(**group, pv));
+    for (const model::LogicalVolume& lv : (*group)->logical_volumes)
+      if (lv.role == model::LvRole::kThinPool)
+        count("pool", condition_of(**group, lv));
+      else if (const auto condition = reported_condition(**group, lv, /*is_changing=*/false))
+        count("volume", *condition);
+    const prometheus::ClientMetric::Label label{.name = "volume_group",
+                                                .value = activity.volume_group};
+    for (const auto& [key, number] : counts)
+      conditions.add({label,
+                      {.name = "kind", .value = key[0]},
+                      {.name = "state", .value = key[1]},
+                      {.name = "reason", .value = key[2]}},
+                     number);
+    const auto& tags = (*group)->tags;
+    const auto tag =
+        std::ranges::find_if(tags, [](const auto& each) { return each.starts_with(kScrubbedTag); });
+    if (tag != tags.end())
+      scrubbed.add({label},
+                   parse_number<std::uint64_t>(tag->substr(kScrubbedTag.size())).value_or(0));
+  }
+  for (Gauges* const gauges : {&conditions, &scrubbed}) gauges->move_to(families);
+}
+
 bool is_usable(const model::VolumeGroup& group, const model::ClassCatalog& catalog) {
   return std::ranges::any_of(catalog.device_classes, [&](const model::DeviceClass& device_class) {
     return device_class.volume_group == group.name && model::available(group, device_class);
@@ -175,6 +213,7 @@ std::vector<prometheus::MetricFamily> state_metrics(const model::ClassCatalog& c
   add_classes(catalog, read_model, node, families);
   add_pool_states(catalog, read_model, families);
   add_features(catalog, read_model, groups, families);
+  add_conditions(read_model, groups, families);
   Gauges usable{"lvmd_volume_group_usable",
                 "1 if a volume can be created in any device class of the volume group, else 0."};
   Gauges size{"lvmd_volume_group_size_bytes", "Size of all extents of the volume group."};

@@ -10,6 +10,7 @@
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/tags.hpp"
 #include "lvmd/server/rpc.hpp"
+#include "lvmd/volumes/service/conditions.hpp"
 
 namespace lvmd::volumes {
 namespace {
@@ -26,12 +27,18 @@ const model::DeviceClass* class_of(const model::ClassCatalog& catalog,
   return found;
 }
 
+void fill_condition(v1::Condition& status, const model::Condition& condition) {
+  status.set_state(std::string{to_string(condition.state)});
+  status.set_reason(std::string{condition.reason});
+  status.set_message(condition.message);
+}
+
 void fill_pool(v1::ThinPoolStatus& status, const model::VolumeGroup& group,
                const model::LogicalVolume& pool) {
   status.set_name(pool.name);
   status.set_size_bytes(pool.size.value);
-  status.set_state(pool.pool_condition ? std::string{to_string(pool.pool_condition->health())}
-                                       : "inactive");
+  status.set_state(std::string{model::state_of_pool(pool)});
+  fill_condition(*status.mutable_condition(), condition_of(group, pool));
   if (pool.usage) {
     status.set_data_percent(pool.usage->data_percent);
     status.set_metadata_percent(pool.usage->metadata_percent);
@@ -48,6 +55,8 @@ void fill_space(v1::VolumeGroupStatus& status, const model::VolumeGroup& group,
   for (const model::PhysicalVolume& pv : group.physical_volumes) {
     v1::DiskStatus& disk = *status.add_disks();
     disk.set_device(pv.device);
+    disk.set_id(pv.id);
+    fill_condition(*disk.mutable_condition(), condition_of(group, pv));
     disk.set_size_bytes(to_bytes(pv.size, group.extent_size).value);
     disk.set_free_bytes(to_bytes(pv.free, group.extent_size).value);
   }
@@ -63,7 +72,8 @@ void fill_space(v1::VolumeGroupStatus& status, const model::VolumeGroup& group,
 
 // Counts the volumes in their classes, and lists them in `listed` unless that is null.
 void add_volumes(v1::NodeStatus& node, const ReadModel::View& view,
-                 const model::ClassCatalog& catalog, v1::VolumeGroupStatus* listed) {
+                 const model::ClassCatalog& catalog, bool is_changing,
+                 v1::VolumeGroupStatus* listed) {
   for (const model::LogicalVolume& lv : view.group->logical_volumes) {
     const model::CreationRecord created =
         model::creation_of(lv.tags).value_or(model::CreationRecord{});
@@ -76,6 +86,8 @@ void add_volumes(v1::NodeStatus& node, const ReadModel::View& view,
     if (listed == nullptr) continue;
     v1::VolumeStatus& volume = *listed->add_volumes();
     fill_volume(volume, lv);
+    if (const auto condition = reported_condition(*view.group, lv, is_changing))
+      fill_condition(*volume.mutable_condition(), *condition);
     volume.set_device_class(device_class->name);
     volume.set_origin(created.source.empty() ? lv.origin : created.source);
   }
@@ -111,7 +123,9 @@ v1::NodeStatus node_status(Backend& backend, bool with_volumes) {
     const Result<ReadModel::View>& view = views.at(status.name());
     if (!view) continue;
     fill_space(status, *view->group, *catalog);
-    add_volumes(node, *view, *catalog, with_volumes ? &status : nullptr);
+    const auto worker = backend.worker(status.name());
+    add_volumes(node, *view, *catalog, worker != nullptr && worker->queued() != 0,
+                with_volumes ? &status : nullptr);
   }
   return node;
 }

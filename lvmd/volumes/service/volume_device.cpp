@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "lib/base/reason.hpp"
+#include "lvmd/ipc/convert.hpp"
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/model/tags.hpp"
 
@@ -127,6 +129,11 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
     device.set_major(lv.device->major);
     device.set_minor(lv.device->minor);
   }
+  if (const Status accessible = model::check_accessible(group, lv); !accessible) {
+    *device.mutable_problem() = ipc::to_proto(accessible.error());
+    device.set_reconnects(lv.is_active() &&
+                          condition_of(group, lv).reason == model::kDiskReconnected);
+  }
   return device;
 }
 
@@ -146,12 +153,9 @@ Result<internal::VolumeDevice> find_device(const ReadModel& read_model,
   return device_of(*view.group, *lv);
 }
 
-Status check_active(const internal::VolumeDevice& device) {
-  if (device.major() != 0) return {};
-  return fail(Code::kFailedPrecondition,
-              "volume {} is not active: activate it with lvchange -ay -K {}/{}", device.name(),
-              device.volume_group(), device.name())
-      .because(reason::kVolumeInactive);
+Status check_accessible(const internal::VolumeDevice& device) {
+  if (!device.has_problem()) return {};
+  return std::unexpected(ipc::from_proto(device.problem()));
 }
 
 }  // namespace lvmd::volumes

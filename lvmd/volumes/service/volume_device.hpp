@@ -19,7 +19,7 @@ struct ResolvedVolume {
   std::shared_ptr<const model::VolumeGroup> group;
   // Points into `group`. Never null.
   const model::LogicalVolume* volume = nullptr;
-  // The volume may be inactive. See check_active().
+  // The volume may be inactive. See check_accessible().
   internal::VolumeDevice device;
 };
 
@@ -50,7 +50,7 @@ enum class Reads : std::uint8_t { kNo, kYes };
                                                          const std::string& volume,
                                                          model::Caller caller, Reads reads);
 
-// Returns FailedPrecondition if the volume is inactive. The message says how to activate it.
-[[nodiscard]] Status check_active(const internal::VolumeDevice& device);
+// Returns the result of model::check_accessible() for the volume.
+[[nodiscard]] Status check_accessible(const internal::VolumeDevice& device);
 
 }  // namespace lvmd::volumes

@@ -9,6 +9,7 @@ worker_deps = [
 ]
 worker = static_library(
   'worker',
+  'disks/pvmove.cpp',
   'erasure/eraser.cpp',
   'erasure/erasures.cpp',
   'erasure/reclaim.cpp',
@@ -29,6 +30,7 @@ worker = static_library(
   'plan/removal.cpp',
   'plan_execution.cpp',
   'recovery/recovery.cpp',
+  'recovery/refresher.cpp',
   'recovery/repair.cpp',
   'requests.cpp',
   'service_loop.cpp',

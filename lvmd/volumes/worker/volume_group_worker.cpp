@@ -7,10 +7,12 @@
 #include <type_traits>
 #include <utility>
 
+#include "lib/base/disks.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/volumes/worker/execution/event_sink.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
@@ -67,6 +69,47 @@ std::string_view pool_of(const model::ClassCatalog& catalog, std::string_view na
   return {};
 }
 
+// Replaces the links to PVs among the arguments of lvcreate. LVM knows each PV by one path only,
+// because lvmd spares it the search of /dev.
+model::ClassCatalog with_known_paths(model::ClassCatalog catalog, const model::VolumeGroup& group) {
+  const auto replace = [&group](std::string& argument) {
+    const std::size_t begin = argument.starts_with("--") ? argument.find('=') + 1 : 0;
+    if (argument[begin] != '/') return;
+    // Ranges of extents follow a colon, but a link can have colons too.
+    std::string path = argument.substr(begin);
+    while (state::device_number_of(path) == 0 && path.contains(':')) path.resize(path.rfind(':'));
+    for (const model::PhysicalVolume& pv : group.physical_volumes)
+      if (!pv.missing && state::device_number_of(pv.device) == state::device_number_of(path)) {
+        argument.replace(begin, path.size(), pv.device);
+        return;
+      }
+  };
+  for (model::DeviceClass& each : catalog.device_classes)
+    std::ranges::for_each(each.lvcreate_options, replace);
+  for (model::OptionClass& each : catalog.option_classes)
+    std::ranges::for_each(each.options, replace);
+  return catalog;
+}
+
+// A disk can be added, emptied or lost between a plan and its commands [P-DISK-4].
+Error blame_disks(Error error, const std::vector<model::PhysicalVolume>& before,
+                  const model::VgState& after) {
+  if (!after.group ||
+      (error.reason != reason::kLvmFailed && error.reason != reason::kVolumeGroupLocked))
+    return error;
+  const auto is_unchanged = [](const model::PhysicalVolume& one,
+                               const model::PhysicalVolume& other) {
+    return one.device == other.device && std::ranges::count(other.tags, kRemovalTag) == 0;
+  };
+  if (std::ranges::equal(before, after.group->physical_volumes, is_unchanged) &&
+      std::ranges::none_of(after.group->logical_volumes, &model::LogicalVolume::is_pvmove))
+    return error;
+  error.code = Code::kUnavailable;
+  error.message = fmt::format("the disks of volume group {} are changing, so try again: {}",
+                              after.name, error.message);
+  return error;
+}
+
 }  // namespace
 
 VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEventSink& events)
@@ -80,6 +123,7 @@ VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEve
       intents_(std::move(setup.intents)),
       recovery_(catalog_, intents_, group_, executor_, events),
       repair_(volume_group_, std::move(setup.activated), executor_, recovery_),
+      refresher_(group_, executor_, recovery_),
       erasures_(catalog_, intents_, group_, executor_, events,
                 std::bind_front(&VolumeGroupWorker::remove_erased, this)),
       monitor_(catalog_, group_, executor_, recovery_, erasures_,
@@ -88,7 +132,8 @@ VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEve
 
 std::optional<std::chrono::milliseconds> VolumeGroupWorker::due() const {
   std::optional<std::chrono::milliseconds> first;
-  for (const auto& due : {recovery_.due(), scans_.due(), repair_.due(), erasures_.due()})
+  for (const auto& due :
+       {recovery_.due(), scans_.due(), repair_.due(), refresher_.due(), erasures_.due()})
     if (due && (!first || *due < *first)) first = due;
   return first;
 }
@@ -102,6 +147,7 @@ bool VolumeGroupWorker::work() {
     scans_.work();
     return false;
   }
+  if (refresher_.due() == 0ms && repair_.due() != 0ms) return refresher_.step();
   if (erasures_.due() == 0ms && repair_.due() != 0ms) return erasures_.step();
   return repair_.step(group_);
 }
@@ -117,6 +163,7 @@ devmapper::BlockEvents VolumeGroupWorker::drain_uevents() {
 
 void VolumeGroupWorker::wake() {
   recovery_.wake();
+  refresher_.wake();
   erasures_.wake();
   repair_.wake();
 }
@@ -162,6 +209,7 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
   if (!flushes_.has_begun(source)) limit_backlog(request.name, executor_);
   if (!recovery_.is_done()) recover();
   model::VgState state = group_.read();
+  if (!std::is_same_v<Request, TagsRequest>) examine_pool(request.device_class, state);
   const Status reclaimed = state.group ? erasures_.reclaim_and_schedule(state) : Status{};
   if (!state.group) {
     Error why = state.group.error();
@@ -180,12 +228,13 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
         pool_of(catalog_, request.device_class)})
     if (auto recovered = check_recovered(volume); !recovered)
       return failed(recovered.error(), std::move(state));
-  const auto plan = planner(*state.group, catalog_, request);
+  const auto plan = planner(*state.group, with_known_paths(catalog_, *state.group), request);
   if (!plan) return fail_or_postpone(plan.error(), request.device_class, std::move(state));
   if (auto outcome = prepare_source(flushes_, plan->intent, state)) return *std::move(outcome);
   if ((std::is_same_v<Request, CreateRequest> || std::is_same_v<Request, ResizeRequest>) &&
       !reclaimed && !plan->commands.empty() && pool_of(catalog_, request.device_class).empty())
     return failed(reclaimed.error(), std::move(state));
+  const std::vector<model::PhysicalVolume> disks = state.group->physical_volumes;
   Status done;
   if (!plan->commands.empty())
     done = plan->single_commit ? commit(*plan, state) : execute_plan(*plan, state);
@@ -196,10 +245,20 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
     static_cast<void>(erasures_.reclaim_and_schedule(state));
   if (!done) {
     flushes_.forget(source);
-    return fail_or_postpone(done.error(), request.device_class, std::move(state));
+    return fail_or_postpone(blame_disks(done.error(), disks, state), request.device_class,
+                            std::move(state));
   }
   if (supersedes) recover();
   return succeeded(request.name, std::move(state));
+}
+
+void VolumeGroupWorker::examine_pool(std::string_view device_class, model::VgState& state) {
+  const auto* const pool = find_in(state, pool_of(catalog_, device_class)).value_or(nullptr);
+  if (pool == nullptr || pool->role != model::LvRole::kThinPool || pool->pool_condition ||
+      !check_recovered(pool->name) || !model::check_accessible(*state.group, *pool))
+    return;
+  static_cast<void>(activate_pool(executor_, *state.group, *pool));
+  state = group_.read();
 }
 
 ChangeOutcome VolumeGroupWorker::fail_or_postpone(Error error, std::string_view device_class,

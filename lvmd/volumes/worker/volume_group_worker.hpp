@@ -24,6 +24,7 @@
 #include "lvmd/volumes/worker/monitoring/monitor.hpp"
 #include "lvmd/volumes/worker/plan/plan.hpp"
 #include "lvmd/volumes/worker/recovery/recovery.hpp"
+#include "lvmd/volumes/worker/recovery/refresher.hpp"
 #include "lvmd/volumes/worker/recovery/repair.hpp"
 #include "lvmd/volumes/worker/snapshot/flushes.hpp"
 
@@ -111,6 +112,8 @@ class VolumeGroupWorker {
   template <typename Request>
   [[nodiscard]] ChangeOutcome change(Planner<Request> planner, const Request& request,
                                      model::Caller caller);
+  // Activates the pool of the class if it is inactive, so that the plan sees its condition.
+  void examine_pool(std::string_view device_class, model::VgState& state);
   // Returns the outcome for a request of this class that has failed with `error`.
   [[nodiscard]] ChangeOutcome fail_or_postpone(Error error, std::string_view device_class,
                                                model::VgState state);
@@ -159,6 +162,7 @@ class VolumeGroupWorker {
   IntentLog intents_;
   Recovery recovery_;
   Repair repair_;
+  Refresher refresher_;
   Erasures erasures_;
   Monitor monitor_;
   Flushes flushes_;

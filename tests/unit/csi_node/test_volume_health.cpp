@@ -19,12 +19,15 @@ namespace {
 struct Sample {
   model::LogicalVolume volume = volumes::sample_volume("pvc-1", model::LvRole::kThin, "pool0");
   model::LogicalVolume pool = volumes::sample_volume("pool0", model::LvRole::kThinPool);
-  std::uint32_t major = 253;
+
   v1::GetUsageResponse usage;
   filesystem::ScratchTree block_devices;
   std::vector<std::string> io_cgroups;
 
-  Sample() { pool.pool_condition.emplace(); }
+  Sample() {
+    pool.pool_condition.emplace();
+    volume.device = model::DeviceState{.major = 253, .minor = 7};
+  }
 
   void add_error(const std::string& kind, std::uint64_t count) {
     auto& error = *usage.add_errors();
@@ -36,7 +39,7 @@ struct Sample {
     auto state = volumes::sample_state("vg0", 1, 10, {pool, volume});
     const auto group = std::make_shared<const model::VolumeGroup>(std::move(*state.group));
     volumes::ResolvedVolume handled{.group = group, .volume = group->find("pvc-1"), .device = {}};
-    handled.device.set_major(major);
+    handled.device.set_major(253);
     handled.device.set_minor(7);
     return health_of(handled, usage, io_cgroups, block_devices.path);
   }
@@ -55,48 +58,39 @@ TEST_CASE("the health of a volume names the problem [P-CSI-27, P-CSI-28]", "[csi
   static_cast<void>(sample.block_devices.write("253:7/dm/suspended", "0\n"));
   std::optional<Problem> problem;
   SECTION("none") {}
-  SECTION("a missing physical volume") {
-    sample.volume.partial = true;
-    problem = {::csi::v1::INACCESSIBLE, "PhysicalVolumeMissing",
-               "a physical volume of the volume is missing"};
+  SECTION("a disk that has returned") {
+    sample.volume.disk_access = model::DiskAccess::kStale;
+    problem = {::csi::v1::INACCESSIBLE, "DiskReconnected", "restart its pods"};
   }
   SECTION("a failed leg") {
-    sample.volume.redundancy = model::Redundancy::kDegraded;
-    problem = {::csi::v1::DEGRADED, "LegFailed", "a RAID or mirror leg of the volume has failed"};
+    sample.volume.disk_access = model::DiskAccess::kDegraded;
+    problem = {::csi::v1::DEGRADED, "LegFailed", "a mirror lacks a leg"};
   }
   SECTION("legs that are being synchronised are no problem") {
     sample.volume.redundancy = model::Redundancy::kOutOfSync;
   }
   SECTION("a failed pool") {
     sample.pool.pool_condition->kernel = model::PoolHealth::kFailed;
-    problem = {::csi::v1::INACCESSIBLE, "ThinPoolFailed",
-               "the state of thin pool vg0/pool0 is failed"};
+    problem = {::csi::v1::INACCESSIBLE, "ThinPoolFailed", "lvmctl repair vg0/pool0"};
   }
   SECTION("a full pool") {
     sample.pool.pool_condition->kernel = model::PoolHealth::kOutOfDataSpace;
-    problem = {::csi::v1::DEGRADED, "ThinPoolDegraded",
-               "the state of thin pool vg0/pool0 is out_of_data_space"};
+    problem = {::csi::v1::DEGRADED, "ThinPoolDegraded", "thin pool vg0/pool0 is out of data space"};
   }
   SECTION("an inactive volume") {
-    sample.major = 0;
-    problem = {::csi::v1::INACCESSIBLE, "VolumeInactive",
-               "the volume is inactive, so it has no device"};
+    sample.volume.device.reset();
+    problem = {::csi::v1::INACCESSIBLE, "VolumeInactive", "lvchange -ay"};
   }
   SECTION("a suspended device") {
     static_cast<void>(sample.block_devices.write("253:7/dm/suspended", "1\n"));
     problem = {::csi::v1::INACCESSIBLE, "DeviceSuspended", "the device of the volume is suspended"};
   }
-  SECTION("lost writes") {
-    sample.add_error("lost_writes", 1);
-    problem = {::csi::v1::DEGRADED, "WritesLost",
-               "the kernel could not write cached data of the volume: make room in its thin pool, "
-               "restart the pod, and check its data"};
-  }
+
   SECTION("errors of the file system") {
     sample.add_error("write_io_errs", 3);
     sample.add_error("corruption_errs", 1);
     problem = {::csi::v1::DEGRADED, "FileSystemErrors",
-               "the kernel has recorded errors of the file system: write_io_errs is 3, "
+               "write_io_errs is 3, "
                "corruption_errs is 1"};
   }
   const auto health = sample.health();
@@ -106,8 +100,8 @@ TEST_CASE("the health of a volume names the problem [P-CSI-27, P-CSI-28]", "[csi
   if (problem) {
     CHECK(health.health_statuses(0).status() == problem->status);
     CHECK(health.health_statuses(0).reason() == problem->reason);
-    CHECK(health.health_statuses(0).message() == problem->message);
-    CHECK(condition_of(health).message() == problem->message);
+    CHECK(health.health_statuses(0).message().contains(problem->message));
+    CHECK(condition_of(health).message().contains(problem->message));
   } else {
     CHECK(condition_of(health).message() == "no problem is known");
   }
@@ -115,23 +109,12 @@ TEST_CASE("the health of a volume names the problem [P-CSI-27, P-CSI-28]", "[csi
 
 TEST_CASE("the health of a volume lists all problems [P-CSI-27, P-CSI-28]", "[csi]") {
   Sample sample;
-  sample.volume.partial = true;
+  sample.add_error("sick", 1);
   sample.pool.pool_condition->kernel = model::PoolHealth::kOutOfDataSpace;
   const auto health = sample.health();
   CHECK(health.health_statuses_size() == 2);
-  CHECK(condition_of(health).message() ==
-        "a physical volume of the volume is missing; the state of thin pool vg0/pool0 is "
-        "out_of_data_space");
-}
-
-TEST_CASE("a redundant volume with a missing PV is DEGRADED [P-CSI-28]", "[csi]") {
-  Sample sample;
-  sample.volume.partial = true;
-  sample.volume.redundancy = model::Redundancy::kDegraded;
-  const auto health = sample.health();
-  REQUIRE(health.health_statuses_size() == 2);
-  CHECK(health.health_statuses(0).status() == ::csi::v1::DEGRADED);
-  CHECK(health.health_statuses(1).status() == ::csi::v1::DEGRADED);
+  CHECK_THAT(condition_of(health).message(),
+             Catch::Contains("out of data space") && Catch::Contains("sick is 1"));
 }
 
 TEST_CASE("the condition of a volume says that its IO limits are not in force [P-IO-4]", "[csi]") {

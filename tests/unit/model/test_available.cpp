@@ -183,7 +183,7 @@ TEST_CASE("a group with a missing PV is unavailable, and the message names the P
   const auto refused = available(group, {.spare = {0}});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kUnavailable);
-  CHECK_THAT(refused.error().message, Catch::Contains("lacks the PVs gone"));
+  CHECK_THAT(refused.error().message, Catch::Contains("disk gone is missing"));
 }
 
 TEST_CASE("a pool at or above a high-water mark provisions nothing more [P-THIN-1, P-THIN-2]",

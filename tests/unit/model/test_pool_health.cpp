@@ -28,16 +28,14 @@ constexpr PoolUsage kUsage{.data_percent = 10, .metadata_percent = 5};
 
 TEST_CASE("a pool that cannot be changed is unavailable, with the remedy [P-POOL-1]", "[model]") {
   const auto [condition, words, remedy] = GENERATE(table<PoolCondition, std::string, std::string>(
-      {{{.kernel = PoolHealth::kFailed},
-        "thin pool vg/pool has failed",
-        "lvconvert --repair vg/pool"},
+      {{{.kernel = PoolHealth::kFailed}, "thin pool vg/pool has failed", "lvmctl repair vg/pool"},
        {{.kernel = PoolHealth::kError},
         "cannot read the metadata of thin pool vg/pool",
-        "lvconvert --repair vg/pool"},
+        "lvmctl repair vg/pool"},
        {{.kernel = PoolHealth::kReadOnly},
         "thin pool vg/pool is read-only",
         "lvextend --poolmetadatasize"},
-       {{.kernel = PoolHealth::kNeedsCheck}, "needs a check", "--clear-needs-check-flag"},
+       {{.kernel = PoolHealth::kNeedsCheck}, "needs a check", "lvmctl repair vg/pool"},
        {{.kernel = PoolHealth::kOk, .kernel_transaction = 9, .metadata_transaction = 7},
         "transaction id 9 in the kernel and 7 in LVM's metadata",
         "vgcfgrestore --force -f FILE vg`"}}));

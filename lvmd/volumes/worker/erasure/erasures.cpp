@@ -18,6 +18,7 @@
 #include "lvmd/volumes/worker/erasure/eraser.hpp"
 #include "lvmd/volumes/worker/execution/device_checks.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
+#include "lvmd/volumes/worker/plan/checks.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
 
@@ -39,6 +40,7 @@ constexpr const char* kAllFreeSpace = "the free space";
 
 Status check_erasable(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
   if (!lv.pool.empty()) RETURN_IF_ERROR(model::find_usable_pool(group, {.name = lv.pool}));
+  RETURN_IF_ERROR(check_not_moving(lv));
   return check_no_dependents(group, lv);
 }
 

@@ -9,12 +9,14 @@
 #include <system_error>
 #include <utility>
 
+#include "lib/base/disks.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/disk_access.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
 
@@ -104,10 +106,9 @@ std::filesystem::path record_of_removals(const IntentLog& intents, model::Erase 
   return intents.erasures() / model::name_of(erase);
 }
 
-// LVM reads a colon as the beginning of a range, also in a link below /dev/disk/by-path.
-std::string without_colons(const std::string& device) {
-  std::error_code error;
-  return device.contains(':') ? std::filesystem::canonical(device, error).string() : device;
+Status add_used_extents(const std::filesystem::path& file, const model::VolumeGroup& group) {
+  ASSIGN_OR_RETURN(const auto earlier, read_extents(file));
+  return write_extents(file, union_of(used_extents(group), earlier.value_or(ExtentSet{})));
 }
 
 bool has_thick_erasure(const model::VolumeGroup& group, model::ErasureKind kind) {
@@ -128,11 +129,7 @@ Status prepare_removal(const IntentLog& intents, const model::VolumeGroup& group
                  {{log::kVg, group.name}, {log::kLv, lv.name}});
     return {};
   }
-  const auto file = record_of_removals(intents, erase);
-  const auto earlier = read_extents(file);
-  const Status written =
-      earlier ? write_extents(file, union_of(used_extents(group), earlier->value_or(ExtentSet{})))
-              : Status{std::unexpected(earlier.error())};
+  const Status written = add_used_extents(record_of_removals(intents, erase), group);
   if (written) return {};
   return fail(Code::kUnavailable,
               "nothing was changed: cannot save the list of extents to erase: {}",
@@ -140,10 +137,15 @@ Status prepare_removal(const IntentLog& intents, const model::VolumeGroup& group
       .because(reason::kHostDiskUnusable);
 }
 
+Status record_release(const std::filesystem::path& directory, const model::VolumeGroup& group) {
+  return add_used_extents(directory / kReleasedExtents, group);
+}
+
 bool Reclaimer::has_pending_work() const {
   for (const auto& file :
        {record_of_removals(intents_, model::Erase::kZero),
-        record_of_removals(intents_, model::Erase::kDiscard), intents_.erasures() / kFreeSpaceJob})
+        record_of_removals(intents_, model::Erase::kDiscard),
+        intents_.erasures() / kReleasedExtents, intents_.erasures() / kFreeSpaceJob})
     if (std::error_code error; std::filesystem::exists(file, error) || error) return true;
   return false;
 }
@@ -159,8 +161,7 @@ Result<ExtentSet> Reclaimer::allocate(const ExtentSet& wanted, model::Extents li
     if (!pv->allocatable) continue;
     range.end = std::min(range.end, range.first + limit.value);
     limit.value -= range.end - range.first;
-    pv_ranges.push_back(
-        fmt::format("{}:{}-{}", without_colons(pv->device), range.first, range.end - 1));
+    pv_ranges.push_back(model::range_on(*pv, range.first, range.end - range.first));
     taken.push_back(range);
   }
   if (taken.empty()) return taken;
@@ -175,12 +176,11 @@ Result<ExtentSet> Reclaimer::allocate(const ExtentSet& wanted, model::Extents li
   return taken;
 }
 
-Status Reclaimer::reclaim(model::Erase erase, model::VgState& state) {
-  const auto file = record_of_removals(intents_, erase);
+Status Reclaimer::reclaim(const std::filesystem::path& file, model::ErasureKind kind,
+                          model::VgState& state) {
   ASSIGN_OR_RETURN(const auto recorded, read_extents(file));
   if (!recorded) return {};
-  const auto kind =
-      erase == model::Erase::kZero ? model::ErasureKind::kZero : model::ErasureKind::kDiscard;
+
   ExtentSet left = *recorded;
   for (;;) {
     RETURN_IF_ERROR(model::check_complete(*state.group));
@@ -189,8 +189,11 @@ Status Reclaimer::reclaim(model::Erase erase, model::VgState& state) {
     if (taken.empty()) break;
     left = difference_of(left, taken);
   }
-  // Only an unfinished removal can free more extents. Those on non-allocatable PVs stay listed.
-  if (intents_.empty()) left = intersection_of(left, free_extents(*state.group));
+  // Only an unfinished removal or move can free more extents. Those on non-allocatable PVs stay
+  // listed.
+  if (intents_.empty() &&
+      std::ranges::none_of(state.group->logical_volumes, &model::LogicalVolume::is_pvmove))
+    left = intersection_of(left, free_extents(*state.group));
   if (!left.empty()) return left == *recorded ? Status{} : write_extents(file, left);
   std::error_code error;
   std::filesystem::remove(file, error);
@@ -200,8 +203,12 @@ Status Reclaimer::reclaim(model::Erase erase, model::VgState& state) {
 
 Status Reclaimer::reclaim_removed(model::VgState& state) {
   // In this order, an extent that is in both records is zeroed.
-  for (const model::Erase erase : {model::Erase::kZero, model::Erase::kDiscard})
-    if (const auto done = reclaim(erase, state); !done)
+  for (const auto& [file, kind] :
+       {std::pair{intents_.erasures() / kReleasedExtents, model::ErasureKind::kZero},
+        std::pair{record_of_removals(intents_, model::Erase::kZero), model::ErasureKind::kZero},
+        std::pair{record_of_removals(intents_, model::Erase::kDiscard),
+                  model::ErasureKind::kDiscard}})
+    if (const auto done = reclaim(file, kind, state); !done)
       return fail(
           Code::kUnavailable,
           "cannot reserve the extents of removed volumes in volume group {} for erasure: {}",

@@ -55,6 +55,11 @@ using ExtentSet = std::vector<ExtentRange>;
 [[nodiscard]] Status prepare_removal(const IntentLog& intents, const model::VolumeGroup& group,
                                      const model::LogicalVolume& lv, model::Erase erase);
 
+// Like prepare_removal(), before a move is aborted. `directory` is the group's
+// erasures_directory().
+[[nodiscard]] Status record_release(const std::filesystem::path& directory,
+                                    const model::VolumeGroup& group);
+
 // Not thread-safe. The arguments of the constructor must outlive the object. Each `state` argument
 // must hold the current volume group, and is read again after each LVM command.
 class Reclaimer {
@@ -78,7 +83,8 @@ class Reclaimer {
       const model::VolumeGroup& group) const;
 
  private:
-  [[nodiscard]] Status reclaim(model::Erase erase, model::VgState& state);
+  [[nodiscard]] Status reclaim(const std::filesystem::path& file, model::ErasureKind kind,
+                               model::VgState& state);
   // Creates one LV from at most `limit` of the free extents in `wanted`, and returns its extents.
   // Returns an empty set if none of the PVs is allocatable.
   [[nodiscard]] Result<ExtentSet> allocate(const ExtentSet& wanted, model::Extents limit,

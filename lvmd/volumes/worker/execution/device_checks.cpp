@@ -28,8 +28,13 @@ constexpr auto kCloseTimeout = 1s;
 constexpr auto kLimitedCloseTimeout = 5s;
 constexpr auto kInterval = 50ms;
 
-Failure in_use(const model::LogicalVolume& lv, const std::vector<std::string>& users,
+Failure in_use(const model::LogicalVolume& lv, std::vector<std::string> users,
                const model::DeviceState& device) {
+  if (users.empty())
+    if (const std::string processes =
+            filesystem::describe_processes_of({.major = device.major, .minor = device.minor});
+        !processes.empty())
+      users.push_back("held by " + processes);
   return fail(Code::kFailedPrecondition, "logical volume {} is in use{}: its open count is {}",
               lv.name, users.empty() ? "" : fmt::format(" ({})", fmt::join(users, ", ")),
               device.open_count)

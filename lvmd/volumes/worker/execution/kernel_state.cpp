@@ -1,6 +1,7 @@
 #include "lvmd/volumes/worker/execution/kernel_state.hpp"
 
 #include <fmt/format.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <functional>
@@ -174,6 +175,30 @@ Status undo_partial_activation(GroupReader& reader, const model::VolumeGroup& gr
     }
     return partial;
   });
+}
+
+Status disconnect_pool(GroupReader& reader, const model::VolumeGroup& group,
+                       const model::LogicalVolume& pool) {
+  ASSIGN_OR_RETURN(const auto lock, reader.try_lock_vg());
+  if (!lock)
+    return fail(Code::kAborted, "another process holds LVM's lock on volume group {}", group.name);
+  // An administrator may have refreshed the pool before the lock was taken.
+  ASSIGN_OR_RETURN(const auto now, reader.read().group);
+  if (const auto* const same = now.find(pool.name);
+      same == nullptr || same->disk_access != model::DiskAccess::kStale)
+    return {};
+  ASSIGN_OR_RETURN(const auto control, devmapper::DmControl::open());
+  for (const model::LogicalVolume& lv : now.logical_volumes)
+    if (lv.pool == pool.name && lv.is_active())
+      RETURN_IF_ERROR(
+          control.disconnect(makedev(lv.device->major, lv.device->minor), lv.size, !lv.writable));
+  Paths paths;
+  add_with_parts(group, pool, paths);
+  ASSIGN_OR_RETURN(auto devices, devmapper::list_group_devices(group.id));
+  std::erase_if(devices, [&paths](const GroupDevice& device) {
+    return !paths.contains(device.volume.lv_id);
+  });
+  return devmapper::remove_devices(std::move(devices));
 }
 
 }  // namespace lvmd::volumes::worker

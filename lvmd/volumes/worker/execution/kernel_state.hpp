@@ -45,4 +45,9 @@ namespace lvmd::volumes::worker {
                                            std::string_view name,
                                            const model::LogicalVolume& cache);
 
+// Gives the active volumes of a thin pool tables that fail all I/O, and removes the devices of the
+// pool. The volumes may be open. Returns Aborted if another process holds LVM's lock. Idempotent.
+[[nodiscard]] Status disconnect_pool(GroupReader& reader, const model::VolumeGroup& group,
+                                     const model::LogicalVolume& pool);
+
 }  // namespace lvmd::volumes::worker

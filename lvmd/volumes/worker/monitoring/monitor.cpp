@@ -6,6 +6,7 @@
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/health.hpp"
+#include "lvmd/volumes/worker/disks/pvmove.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -106,11 +107,29 @@ bool Monitor::has_reached_threshold(const model::ThinPoolTarget& target, Pool& p
   return false;
 }
 
+void Monitor::interrupt_move(const std::string& pool) {
+  const bool erases = std::ranges::any_of(catalog_.device_classes, [this](const auto& each) {
+    return each.volume_group == executor_.volume_group() && each.erase != model::Erase::kNone;
+  });
+  const auto aborting = executor_.report_step("pvmove --abort", pool, kFullPoolTimeout);
+  const Status aborted = abort_moves(group_, erases);
+  log::notice(fmt::format("thin pool {} must grow, so lvmd aborts the move of its extents: {}",
+                          executor_.path(pool), aborted ? "done" : aborted.error().message),
+              {{log::kVg, executor_.volume_group()}, {log::kLv, pool}});
+}
+
 bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   pool.retry_at = Clock::now() + kExtensionRetry;
   // The observer reports a group that cannot be read, and knows when to look for it again.
   if (!group_.access() || recovery_.failures().contains(target.name)) return false;
   model::VgState state = group_.read();
+  // LVM does not resize an LV that pvmove has locked. lvmctl repeats the move [P-DISK-4].
+  if (const auto* const locked = state.group ? state.group->find(target.name) : nullptr;
+      locked != nullptr && locked->is_moving &&
+      model::next_extension(*state.group, target).is_possible()) {
+    interrupt_move(target.name);
+    state = group_.read();
+  }
   // This also tells the erasures that the pool needs space.
   const Status reclaimed = state.group ? erasures_.reclaim_and_schedule(state) : Status{};
   const model::LogicalVolume* const lv = state.group ? state.group->find(target.name) : nullptr;
@@ -118,8 +137,9 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   group_id_ = state.group->id;
   pool.id = lv->id;
   const Plan plan = plan_pool_extension(*state.group, target);
-  if (plan.commands.empty()) return false;
   const std::string path = executor_.path(target.name);
+  if (plan.no_space) recovery_.set_warning("extension of " + target.name, plan.no_space->message);
+  if (plan.commands.empty()) return false;
   // Free extents may hold old data then, which only a pool that zeroes its chunks hides.
   const Status done = !reclaimed && model::skips_zeroing(*lv) ? reclaimed : execute_(plan, state);
   recovery_.set_warning("extension of " + target.name,

@@ -66,6 +66,7 @@ class Monitor {
   };
 
   void enforce_limits();
+  void interrupt_move(const std::string& pool);
   [[nodiscard]] bool extend_pools();
   [[nodiscard]] bool has_reached_threshold(const model::ThinPoolTarget& target, Pool& pool);
   [[nodiscard]] bool extend(const model::ThinPoolTarget& target, Pool& pool);

@@ -3,6 +3,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/model/tags.hpp"
 
@@ -115,6 +116,25 @@ Status check_caller(model::Caller caller, const model::VolumeGroup& group, std::
                 name, source)
         .about("name", name);
   return model::check_access(caller, *origin);
+}
+
+Status check_not_moving(const model::LogicalVolume& lv) {
+  if (!lv.is_moving) return {};
+  return fail(Code::kUnavailable, "volume {} is being moved to another disk: try again", lv.name)
+      .because(reason::kVolumeGroupLocked);
+}
+
+Status check_reloadable(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  if (lv.disk_access == model::DiskAccess::kStale) return model::check_accessible(group, lv);
+  return check_not_moving(lv);
+}
+
+Error no_space_for_legs(const model::LogicalVolume& lv) {
+  return make_error(Code::kResourceExhausted,
+                    "{} cannot grow, because each leg of the mirror needs space on disks that no "
+                    "other leg uses: add disks with `lvmctl setup --disk`",
+                    lv.path)
+      .because(reason::kNotEnoughSpace);
 }
 
 }  // namespace lvmd::volumes::worker

@@ -48,4 +48,13 @@ namespace lvmd::volumes::worker {
 [[nodiscard]] Status check_caller(model::Caller caller, const model::VolumeGroup& group,
                                   std::string_view name, std::string_view source);
 
+// Returns Unavailable if a new table for the volume is unsafe or impossible now, because its disk
+// has left [P-COND-2] or pvmove has locked it [P-DISK-4].
+[[nodiscard]] Status check_reloadable(const model::VolumeGroup& group,
+                                      const model::LogicalVolume& lv);
+[[nodiscard]] Status check_not_moving(const model::LogicalVolume& lv);
+
+// The error for a mirror for which model::allocate_expansion() finds too few extents.
+[[nodiscard]] Error no_space_for_legs(const model::LogicalVolume& lv);
+
 }  // namespace lvmd::volumes::worker

@@ -13,6 +13,7 @@
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/layout.hpp"
 #include "lvmd/model/lvcreate_arguments.hpp"
@@ -187,6 +188,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .because(reason::kSourceInOtherPool)
         .with(key::kPool, source->pool);
   RETURN_IF_ERROR(model::check_restored("source_volume", *source));
+  RETURN_IF_ERROR(check_reloadable(group, *source));
   for (std::string& tag : model::content_tags(model::content_of(*source)))
     spec.mutable_tags.push_back(std::move(tag));
   if (request.size.value != 0 && lv_size < source->size)
@@ -228,6 +230,7 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
         .because(reason::kVolumeNotFound);
   const model::Bytes size = with_header(request.size, lv->tags);
   if (size <= lv->size) return Plan{};
+  RETURN_IF_ERROR(check_reloadable(group, *lv));
 
   // Use the volume's own layout, because the class may now have a different one for new volumes.
   const model::Layout layout = device_class.is_thin() ? model::Layout{} : model::layout_of(*lv);
@@ -237,10 +240,17 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
       model::minus_floor_zero(model::to_bytes(extents, group.extent_size), lv->size);
   RETURN_IF_ERROR(check_expansion(group, device_class, layout, increase));
 
-  Plan plan{
-      .commands = {resize_command(group.name, request.name, extents, needs_udev_sync(group, *lv))},
-      .intent = intent_of(Intent::Kind::kResize, group, request.name, lv, {}),
-      .metadata_increase = model::max_metadata_bytes({}, layout.areas())};
+  Plan plan{.commands = {},
+            .intent = intent_of(Intent::Kind::kResize, group, request.name, lv, {}),
+            .metadata_increase = model::max_metadata_bytes({}, layout.areas())};
+  model::Extents reached{lv->size.value / group.extent_size.value};
+  for (const auto& step : model::allocate_expansion(group, *lv, {extents.value - reached.value})) {
+    reached.value += step.extents.value;
+    plan.commands.push_back(
+        resize_command(group.name, request.name, reached, needs_udev_sync(group, *lv))
+            .configured(step.ranges));
+  }
+  if (reached != extents) return std::unexpected(no_space_for_legs(*lv));
   if (!device_class.is_thin())
     plan.min_size_dry_run = min_size_resize_dry_run(group.name, request.name);
   return checked(std::move(plan));
@@ -249,14 +259,20 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
 Plan plan_pool_extension(const model::VolumeGroup& group, const model::ThinPoolTarget& pool) {
   const model::PoolExtension extension = model::next_extension(group, pool);
   if (!extension.is_possible()) return {};
+  const bool is_data = extension.data.value != 0;
+  // The monitor asks again if the first step is not enough.
+  const auto steps =
+      model::allocate_expansion(group, *group.find(pool.name + (is_data ? "_tdata" : "_tmeta")),
+                                is_data ? extension.data : extension.metadata);
+  if (steps.empty()) return {.commands = {}, .no_space = no_space_for_legs(*group.find(pool.name))};
+  const auto& [increase, ranges] = steps.front();
   lvm::LvmCommand command{"lvextend"};
-  if (extension.data.value != 0)
-    command.option("-l", fmt::format("+{}", extension.data.value));
+  if (is_data)
+    command.option("-l", fmt::format("+{}", increase.value));
   else
-    command.option(
-        "--poolmetadatasize",
-        fmt::format("+{}b", model::to_bytes(extension.metadata, group.extent_size).value));
-  command.flag("-y").operand(fmt::format("{}/{}", group.name, pool.name));
+    command.option("--poolmetadatasize",
+                   fmt::format("+{}b", model::to_bytes(increase, group.extent_size).value));
+  command.flag("-y").operand(fmt::format("{}/{}", group.name, pool.name)).configured(ranges);
   // dmeventd reacts to a filling pool too, and waits for the VG's lock. lvextend would hold that
   // lock and wait for dmeventd, for 8 s or more, while the writers of a full pool have only a
   // minute.
@@ -273,6 +289,7 @@ Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCata
                    find_volume(group, catalog, request.device_class, request.name));
   const model::LogicalVolume* const lv = found;
   RETURN_IF_ERROR(check_no_dependents(group, *lv));
+  RETURN_IF_ERROR(check_not_moving(*lv));
   model::Erase erase = catalog.find_device_class(request.device_class)->erase;
   // The pool itself zeroes each chunk before another volume gets it [P-ERASE-1].
   if (const auto* const pool = group.find(lv->pool);

@@ -52,8 +52,10 @@ class Recovery {
   // Makes unfinished recovery due immediately. Call it when the VG may have become usable.
   void wake();
 
- private:
+  // Returns the names of the thin pools that device classes use in this volume group.
   [[nodiscard]] std::set<std::string, std::less<>> pools() const;
+
+ private:
   void undo_partial_activations(const model::VolumeGroup& group);
   void finish_intents();
   // Adds the health warnings that do not block any request.

@@ -17,6 +17,7 @@
 #include "lvmd/volumes/worker/execution/kernel_state.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
+#include "lvmd/volumes/worker/recovery/refresher.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -115,7 +116,10 @@ Repair::Repair(std::string volume_group, BootFlag activated, LvmExecutor& execut
       executor_(executor),
       recovery_(recovery) {}
 
-bool Repair::is_skipped(const model::LogicalVolume& lv) const {
+bool Repair::is_skipped(const model::VolumeGroup& group, const model::LogicalVolume& lv) const {
+  const model::LogicalVolume* const pool = group.find(lv.pool);
+  if (lv.disk_access >= model::DiskAccess::kStale || (pool != nullptr && pool->activation_failed))
+    return true;
   return recovery_.failures().contains(lv.name) || recovery_.failures().contains(lv.pool);
 }
 
@@ -129,7 +133,7 @@ void Repair::resume_postponed(const model::VolumeGroup& group) {
   std::erase_if(postponed_, [&](const std::string& id) {
     const auto lv = std::ranges::find(group.logical_volumes, id, &model::LogicalVolume::id);
     if (lv == group.logical_volumes.end()) return true;
-    if (is_skipped(*lv)) return false;
+    if (is_skipped(group, *lv)) return false;
     waiting_.push_back(id);
     return true;
   });
@@ -167,7 +171,7 @@ void Repair::inspect_all(const model::VolumeGroup& group) {
   activate_ = !activated_.is_set(group.id);
   std::map<std::pair<std::string, std::string>, std::vector<std::string>> to_report;
   for (const model::LogicalVolume& lv : group.logical_volumes) {
-    if (is_skipped(lv)) {
+    if (is_skipped(group, lv)) {
       if (activate_ && !lv.is_active()) postponed_.push_back(lv.id);
       continue;
     }
@@ -204,12 +208,24 @@ bool Repair::repair_one(const model::VolumeGroup& group) {
   waiting_.pop_front();
   const auto lv = std::ranges::find(group.logical_volumes, id, &model::LogicalVolume::id);
   if (lv == group.logical_volumes.end()) return false;
+  if (is_skipped(group, *lv)) {
+    postponed_.push_back(id);
+    return false;
+  }
   // Inspect the volume again, because another process may have repaired it.
   for (const Finding& finding : inspect(*lv, executor_.path(lv->name), activate_)) {
     if (!finding.repair) continue;
     const auto repaired = executor_.run(*finding.repair);
     changed_ = true;
     if (!repaired && !lv->is_active()) {
+      // The pool's condition explains this volume and all its other ones.
+      if (const auto* const pool = group.find(lv->pool);
+          pool != nullptr && !pool->pool_condition &&
+          repaired.error().reason == reason::kLvmFailed &&
+          !activate_pool(executor_, group, *pool)) {
+        postponed_.push_back(id);
+        break;
+      }
       recovery_.activation_failed(lv->name, repaired.error());
       // Only lock contention is retried repeatedly. A damaged pool needs an administrator.
       if (retried_.insert(id).second || repaired.error().code == Code::kAborted)

@@ -76,7 +76,8 @@ class Repair {
  private:
   enum class Stage { kInspect, kRepair, kLinks, kDone };
 
-  [[nodiscard]] bool is_skipped(const model::LogicalVolume& lv) const;
+  [[nodiscard]] bool is_skipped(const model::VolumeGroup& group,
+                                const model::LogicalVolume& lv) const;
   void inspect_all(const model::VolumeGroup& group);
   void resume_postponed(const model::VolumeGroup& group);
   [[nodiscard]] bool repair_one(const model::VolumeGroup& group);

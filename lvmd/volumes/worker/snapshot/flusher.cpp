@@ -17,10 +17,10 @@
 #include <utility>
 
 #include "lib/base/failpoint.hpp"
+#include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/base/this_process.hpp"
-#include "lib/base/write_error_record.hpp"
 #include "lvmd/cgroup/lifted_limits.hpp"
 #include "lvmd/lvm/devmapper/dm_control.hpp"
 #include "lvmd/lvm/devmapper/write_errors.hpp"
@@ -107,7 +107,8 @@ class Flusher {
   // or fsync(2) would take the report with it. So the flusher waits only in calls that leave the
   // report alone, and asks for it when there is nothing to wait for.
   Status flush() {
-    if (has_lost_writes(lv_)) return fail(Code::kFailedPrecondition, "an earlier flush has failed");
+    if (has_fault(Fault::kLostWrites, dm_uuid_of(lv_)))
+      return fail(Code::kFailedPrecondition, "an earlier flush has failed");
     auto root = open_file_system(top_);
     if (!root) return fail(Code::kFailedPrecondition, "{}", root.error().message);
     root_ = std::move(*root);

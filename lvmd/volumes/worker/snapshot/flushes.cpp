@@ -10,8 +10,8 @@
 #include <system_error>
 #include <utility>
 
+#include "lib/base/fault_record.hpp"
 #include "lib/base/parse_number.hpp"
-#include "lib/base/write_error_record.hpp"
 #include "lvmd/lvm/devmapper/device_mapper.hpp"
 #include "lvmd/volumes/worker/snapshot/source.hpp"
 
@@ -66,7 +66,7 @@ Result<bool> Flushes::start(const model::LogicalVolume& source, const model::Dev
   const dev_t number = makedev(device.major, device.minor);
   // The last close has written the cache, and emptied it.
   if (device.open_count == 0) {
-    static_cast<void>(::unlink(write_error_record(number).c_str()));
+    forget_fault(Fault::kLostWrites, dm_uuid_of(number));
     return true;
   }
   cgroup::LiftedLimits limits = monitor_.lift_limits(source);
@@ -108,7 +108,8 @@ Result<bool> Flushes::prepare(const model::VolumeGroup& group, const model::Logi
         "snapshot would lack it. Make space in the pool or repair the disk, restart the pod "
         "or remount the volume, and check its data. To accept the loss without that, "
         "delete {}",
-        source.name, flush->reports.substr(1), write_error_record(flush->device).string());
+        source.name, flush->reports.substr(1),
+        fault_record(Fault::kLostWrites, dm_uuid_of(flush->device)).string());
   return true;
 }
 

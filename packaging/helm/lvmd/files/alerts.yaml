@@ -79,6 +79,28 @@ groups:
             volume(s). Reconnect or replace the disk.
           runbook_url: docs/operations/runbook.md#lvmdraiddegraded
 
+      - alert: LvmdMirrorCopiesDiffer
+        expr: lvmd_reconciler_unhealthy_volumes{reason="CopiesDiffer"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A scrub has found differences between the copies of a mirror.
+          description: >-
+            Volume group {{ $labels.volume_group }} on {{ $labels.node }} has {{ $value }} volume(s)
+            on such mirrors. Check the disks.
+          runbook_url: docs/operations/runbook.md#lvmdmirrorcopiesdiffer
+
+      - alert: LvmdVolumeUnhealthy
+        expr: lvmd_reconciler_unhealthy_volumes{reason!~"CopiesDiffer|LegFailed"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Volumes are unusable or at risk.
+          description: >-
+            Volume group {{ $labels.volume_group }} on {{ $labels.node }} has {{ $value }} volume(s)
+            with {{ $labels.reason }}. Run `lvmctl status` on the node for the remedy.
+          runbook_url: docs/operations/runbook.md#lvmdvolumeunhealthy
+
       - alert: LvmdVolumeFailed
         expr: lvmd_reconciler_volumes{phase="Failed"} > 0
         for: 15m

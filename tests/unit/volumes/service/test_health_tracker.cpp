@@ -245,7 +245,7 @@ TEST_CASE("a group with a missing PV or a failed pool does not serve [P-HEALTH-1
     auto state = sample_state("vg0", 2, 10, {pool});
     state.group->physical_volumes[0].missing = true;
     rig.read_model.apply(std::move(state));
-    reason = "lacks the PVs pv";
+    reason = "disk pv is missing";
   }
   SECTION("failed pool") {
     pool.pool_condition = model::PoolCondition{.kernel = model::PoolHealth::kFailed};
@@ -278,8 +278,8 @@ TEST_CASE("warnings about a group that serves are reported [P-HEALTH-9, P-STATE-
     const HealthReport report = rig.report(name);
     CHECK(report.serves);
     for (const auto* const text :
-         {"degraded volumes, which another failure may destroy: r1", "not in sync yet: r2",
-          "out of data space", "dmeventd does not monitor thin pool vg0/pool0",
+         {"degraded volumes (r1)", "not in sync yet: r2", "out of data space",
+          "dmeventd does not monitor thin pool vg0/pool0",
           "metadata area of volume group vg0 is nearly full: 20 of 1000 bytes",
           "damaged copy of its metadata (/dev/sdb: torn)", "vgck --updatemetadata vg0"})
       CHECK_THAT(report.reason, Catch::Contains(text));

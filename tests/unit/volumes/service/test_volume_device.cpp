@@ -54,7 +54,7 @@ TEST_CASE("thin and thick snapshots count as snapshots, cached volumes do not [P
 TEST_CASE("a device has the volume's names and number, and whether it is writable [P-MOUNT-3]",
           "[server]") {
   auto volume = sample_volume("v", model::LvRole::kPlain);
-  const auto inactive = check_active(found_device(volume));
+  const auto inactive = check_accessible(found_device(volume));
   REQUIRE_FALSE(inactive);
   CHECK(inactive.error().code == Code::kFailedPrecondition);
   CHECK(inactive.error().reason == "VOLUME_INACTIVE");
@@ -62,7 +62,7 @@ TEST_CASE("a device has the volume's names and number, and whether it is writabl
   volume.device = model::DeviceState{.major = 253, .minor = 7};
   volume.writable = false;
   const internal::VolumeDevice device = found_device(volume);
-  CHECK(check_active(device));
+  CHECK(check_accessible(device));
   CHECK(device.volume_group() == "vg0");
   CHECK(device.name() == "v");
   CHECK(device.major() == 253);

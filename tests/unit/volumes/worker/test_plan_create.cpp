@@ -192,7 +192,7 @@ TEST_CASE("no volume is created in a group with a missing PV [P-STATE-5]", "[wor
   const auto refused = plan(request_for(GENERATE("ssd", "thin"), kExtent), group);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kUnavailable);
-  CHECK_THAT(refused.error().message, Catch::Contains("lacks the PVs /dev/vdc"));
+  CHECK_THAT(refused.error().message, Catch::Contains("is missing"));
 }
 
 TEST_CASE("a thin volume is refused above the high-water mark of its pool [P-THIN-1]", "[worker]") {

@@ -1,0 +1,260 @@
+// `lvmctl repair`, for a thin pool or for the file system of a volume [P-DISK-7].
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "lib/base/parse_number.hpp"
+#include "lvmctl/features.hpp"
+#include "lvmctl/mirrors.hpp"
+#include "lvmctl/terminal.hpp"
+#include "lvmctl/volumes.hpp"
+
+namespace lvmd::ctl {
+namespace {
+
+// With the second option, thin_check also frees leaked chunks and clears the kernel's flag.
+constexpr const char* kThinCheck =
+    R"(global{thin_check_options=["-q","--clear-needs-check-flag"]})";
+constexpr const char* kRepairTag = "lvmctl-repair";
+
+// The steps refer to the object.
+class PoolRepair {
+ public:
+  PoolRepair(std::string volume_group, std::string pool, LvmView view)
+      : volume_group_(std::move(volume_group)),
+        pool_(std::move(pool)),
+        path_(volume_group_ + "/" + pool_),
+        view_(std::move(view)) {}
+
+  Status run(const Options& options) {
+    const LvmGroup& group = view_.group;
+    if (!group.has_pool(pool_))
+      return fail(Code::kNotFound, "LVM finds no thin pool {}: see `lvmctl status`", path_);
+    const LvmVolume& pool = group.volumes.at(pool_);
+    const bool works = pool.pool_state == "ok" || pool.pool_state == "out_of_data_space";
+    if (pool.is_lost || pool.pool_state == "transaction_id_mismatch")
+      return fail(Code::kFailedPrecondition, "{}", pool.condition.message);
+    std::vector<std::string> volumes;
+    bool has_inactive = false;
+    for (const auto& [name, lv] : group.volumes) {
+      if (lv.pool != pool_) continue;
+      volumes.push_back(name);
+      has_inactive = has_inactive || (lv.device == 0 && !lv.attr.ends_with('k'));
+    }
+    std::vector<Step> steps;
+    const bool checks = !works || options.force;
+    if (checks) {
+      RETURN_IF_ERROR(check_closed(group, volumes));
+      RETURN_IF_ERROR(check_spare());
+      steps.push_back(
+          {fmt::format("Deactivate thin pool {} and its {} volumes", path_, volumes.size()),
+           [this] { return deactivate(); }});
+      steps.push_back({fmt::format("Check its metadata. If that is damaged, repair a copy with "
+                                   "thin_repair, and keep the original as {}_metaN",
+                                   path_),
+                       [this] { return check_and_repair(); }});
+    } else {
+      note(fmt::format("The kernel reports no damage of {}. --force checks it anyway.", path_));
+    }
+    if (group.volumes.at(pool_ + "_tdata").has_copies() &&
+        (checks || !group.volumes.at(pool_ + "_tmeta").has_copies()))
+      steps.push_back({"Mirror the metadata, if it is new",
+                       [this] { return add_leg(volume_group_, view_, pool_ + "_tmeta"); }});
+    if (checks || has_inactive)
+      steps.push_back({"Activate the volumes", [this] { return activate_volumes(); }});
+    return ctl::apply(options, steps);
+  }
+
+ private:
+  Status check_spare() const {
+    std::uint64_t room = view_.group.free_bytes;
+    for (const auto& [name, lv] : view_.group.volumes)
+      if (name.ends_with("_pmspare")) room += lv.size_bytes;
+    const std::uint64_t needed = view_.group.volumes.at(pool_ + "_tmeta").size_bytes;
+    if (room >= needed) return {};
+    return fail(Code::kResourceExhausted,
+                "the repair needs {} for a copy of the metadata: remove a thick volume, or add a "
+                "disk with `lvmctl setup --disk`",
+                format_size(needed));
+  }
+
+  Status change(const std::string& activation, const std::string& operand) const {
+    LvmView view = view_;
+    view.settings += kThinCheck;
+    return run_lvm(view, {"lvchange", "--yes", "--activate=" + activation, operand});
+  }
+
+  [[nodiscard]] std::string volumes() const {
+    return fmt::format(R"(--select=vg_name="{}"&&pool_lv="{}")", volume_group_, pool_);
+  }
+
+  Status deactivate() {
+    ASSIGN_OR_RETURN(view_, read_again(volume_group_, view_));
+    RETURN_IF_ERROR(change("n", volumes()));
+    return change("n", path_);
+  }
+
+  Status check_and_repair() {
+    const Status checked = change("y", path_);
+    // Only damage justifies a repair.
+    if (checked || !checked.error().message.contains("Check of pool")) return checked;
+    if (!run_lvm(view_, {"lvconvert", "--yes", "--repair", path_})) {
+      // Without a superblock, thin_repair needs its values from LVM's metadata.
+      ASSIGN_OR_RETURN(const auto rows,
+                       lvm_report(view_, {"lvs", path_}, "transaction_id,chunk_size"));
+      const std::uint64_t chunk = parse_number<std::uint64_t>(rows.at(0)[1]).value_or(1);
+      LvmView view = view_;
+      view.settings += fmt::format(
+          R"(global{{thin_repair_options=["--transaction-id={}","--data-block-size={}","--nr-data-blocks={}"]}})",
+          rows[0][0], chunk / 512, view_.group.volumes.at(pool_).size_bytes / chunk);
+      if (const Status repaired = run_lvm(view, {"lvconvert", "--yes", "--repair", path_});
+          !repaired)
+        return fail(
+            Code::kFailedPrecondition,
+            "the metadata cannot be repaired, and is unchanged. To give up all volumes of the "
+            "pool, run `lvremove -ff {}` and `lvmctl setup`, and restore their backups ({})",
+            path_, repaired.error().message);
+    }
+    const LvmGroup before = view_.group;
+    ASSIGN_OR_RETURN(view_, read_again(volume_group_, view_));
+    for (const auto& [name, lv] : view_.group.volumes)
+      if (name.starts_with(pool_ + "_meta") && lv.is_visible && !before.volumes.contains(name))
+        note(
+            fmt::format("A repair can lose blocks without an error. Check the data of the volumes, "
+                        "and then remove the old metadata with `lvmctl remove --force {}/{}`.",
+                        volume_group_, name));
+    return change("y", path_);
+  }
+
+  Status activate_volumes() const {
+    const Status activated = change("y", volumes());
+    if (activated) return {};
+    return fail(Code::kFailedPrecondition,
+                "the pool has lost the volumes that `lvmctl list` shows as inactive: restore their "
+                "backups ({})",
+                activated.error().message);
+  }
+
+  std::string volume_group_;
+  std::string pool_;
+  std::string path_;
+  LvmView view_;
+};
+
+Status run_fsck(const Volume& volume, const std::string& passphrase, bool may_discard) {
+  const v1::VolumeStatus& status = volume.status;
+  // Standard output has only the result of lvmctl.
+  const UniqueFd errors{::dup(STDERR_FILENO)};
+  ASSIGN_OR_RETURN(auto process,
+                   start_helper("lvmd-mounter",
+                                {.arguments = {kFsckName, volume.volume_group, volume.name(),
+                                               std::to_string(status.dev_major()),
+                                               std::to_string(status.dev_minor()), status.fs_type(),
+                                               may_discard ? "discard" : "keep"},
+                                 .input = ProcessSpec::kPipe,
+                                 .output = errors.get()}));
+  RETURN_IF_ERROR(write_all(process.input.get(), passphrase, "the passphrase"));
+  process.input.reset();
+  ASSIGN_OR_RETURN(const auto ended, process.wait());
+  if (ended.succeeded()) return {};
+  return fail(Code::kFailedPrecondition, "{}",
+              ended.signal == 0 ? "" : "the repair " + describe(ended));
+}
+
+Status check_repairable(const Volume& volume, const LvmGroup& group) {
+  const v1::VolumeStatus& status = volume.status;
+  const auto refuse = [&volume](const std::string& why) {
+    return fail(Code::kFailedPrecondition, "cannot repair volume {}: {}", volume.name(), why);
+  };
+  if (!group.volumes.contains(volume.name())) return refuse("LVM does not find it");
+  const LvmCondition& condition = group.volumes.at(volume.name()).condition;
+  // The tools would take the IO errors of a full pool for damage.
+  if (condition.state == "unusable" || condition.reason == "ThinPoolDegraded")
+    return refuse(condition.message);
+  if (status.raw_block())
+    return refuse("it is a raw block volume, so only its application knows the content");
+  if (status.read_only()) return refuse("it is read-only: repair a clone of it");
+  if (!status.restore().empty()) return refuse("its restore is not complete");
+  return check_closed(group, {volume.name()});
+}
+
+// Returns nullopt if there is no space for a snapshot.
+std::optional<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, const Volume& volume,
+                                  const LvmView& view) {
+  // udev does not scan a volume that has a UUID as its name.
+  const std::string name = new_uuid();
+  std::string description = fmt::format(
+      "Keep the present state in the snapshot {0}. After you have checked the data, run `lvmctl "
+      "remove --force {0}`",
+      name);
+  const LvmVolume& lv = view.group.volumes.at(volume.name());
+  if (!lv.pool.empty()) {
+    if (find_class(node, volume.status.device_class())
+            .value_or(v1::DeviceClassStatus{})
+            .available_bytes() < lv.size_bytes)
+      return std::nullopt;
+    return Step{description, [&daemon, &volume, name] {
+                  return copy(daemon, volume, name, "ro", 0, kRepairTag);
+                }};
+  }
+  // A repair rewrites only metadata.
+  const std::uint64_t bytes =
+      std::max(lv.size_bytes / 32, std::min<std::uint64_t>(lv.size_bytes, 1U << 30U));
+  if (2 * bytes > view.group.free_bytes || std::ranges::any_of(view.group.pvs, &LvmPv::is_missing))
+    return std::nullopt;
+  return Step{description + "; until then, the volume is slower, and cannot be expanded or removed",
+              [&volume, &view, name, bytes] {
+                return run_lvm(view,
+                               {"lvcreate", "--snapshot", "--permission=r", "--addtag", kRepairTag,
+                                fmt::format("--size={}b", bytes), "--name", name, volume.path()});
+              }};
+}
+
+Status repair_file_system(const Options& options) {
+  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
+  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
+  ASSIGN_OR_RETURN(const auto volume, find_volume(node, options.volume, ""));
+  if (!volume.status.managed()) RETURN_IF_ERROR(check_is_ours(options, volume, "repair"));
+  ASSIGN_OR_RETURN(const auto view, read_lvm(volume.volume_group));
+  RETURN_IF_ERROR(check_repairable(volume, view.group));
+  std::string passphrase;
+  if (volume.status.encrypted() && !options.dry_run) {
+    ASSIGN_OR_RETURN(passphrase, read_passphrase("--key-file", options.key_file,
+                                                 "Passphrase of " + volume.name(), false));
+    if (passphrase.empty())
+      return fail(Code::kInvalidArgument, "--key-file {} is empty", options.key_file);
+  }
+  std::vector<Step> steps;
+  if (auto snapshot = plan_snapshot(daemon, node, volume, view))
+    steps.push_back(*std::move(snapshot));
+  const bool may_discard = !steps.empty() || options.force;
+  steps.push_back(
+      {fmt::format(
+           "Repair the file system of {}, which can remove damaged files{}", volume.path(),
+           steps.empty() ? ". There is no space for a snapshot, so this cannot be undone" : ""),
+       [&] { return run_fsck(volume, passphrase, may_discard); }});
+  return ctl::apply(options, steps);
+}
+
+}  // namespace
+
+Status repair(const Options& options) {
+  ASSIGN_OR_RETURN(const auto config, required_config(options));
+  std::vector<std::pair<std::string, std::string>> named;
+  for (const auto& [group, pools] : config.volume_groups)
+    for (const std::string& pool : pools)
+      if (const std::string path = fmt::format("{}/{}", group, pool);
+          options.volume == pool || options.volume == path || options.volume == "/dev/" + path)
+        named.emplace_back(group, pool);
+  if (named.empty()) return repair_file_system(options);
+  if (named.size() > 1)
+    return fail(Code::kInvalidArgument, "several volume groups have a pool {}: pass VG/POOL",
+                options.volume);
+  ASSIGN_OR_RETURN(const auto lock, lock_host());
+  const auto& [group, pool] = named.front();
+  ASSIGN_OR_RETURN(auto view, read_lvm(group));
+  return PoolRepair{group, pool, std::move(view)}.run(options);
+}
+
+}  // namespace lvmd::ctl

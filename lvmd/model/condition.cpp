@@ -1,0 +1,213 @@
+#include "lvmd/model/condition.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/disks.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd/model/tags.hpp"
+
+namespace lvmd::model {
+namespace {
+
+Condition degraded(std::string_view reason, std::string message) {
+  return {.state = Condition::State::kDegraded, .reason = reason, .message = std::move(message)};
+}
+
+Condition unusable(std::string_view reason, std::string message) {
+  return {.state = Condition::State::kUnusable, .reason = reason, .message = std::move(message)};
+}
+
+Condition worse(Condition first, Condition second) {
+  return second.state > first.state ? std::move(second) : std::move(first);
+}
+
+// `name` is "vg0/pool0".
+std::string describe_pool_problem(const std::string& name, const PoolCondition& condition) {
+  const std::string repair =
+      fmt::format("stop the pods of its volumes, and run `lvmctl repair {}`", name);
+  switch (condition.health()) {
+    case PoolHealth::kOk:
+      return {};
+    case PoolHealth::kOutOfDataSpace:
+      return fmt::format(
+          "thin pool {0} is out of data space: extend it (lvextend --size +1G {0}), or remove "
+          "volumes",
+          name);
+    case PoolHealth::kReadOnly:
+      return fmt::format(
+          "thin pool {0} is read-only: its metadata space is full, or could not be written. Extend "
+          "the metadata space (lvextend --poolmetadatasize +SIZE {0}). If the pool stays "
+          "read-only, {1}",
+          name, repair);
+    case PoolHealth::kNeedsCheck:
+      return fmt::format("the metadata of thin pool {} needs a check: {}", name, repair);
+    case PoolHealth::kFailed:
+      return fmt::format(
+          "thin pool {} has failed, and so have all volumes in it: check its disks, {}", name,
+          repair);
+    case PoolHealth::kError:
+      return fmt::format("the kernel cannot read the metadata of thin pool {}: check its disks, {}",
+                         name, repair);
+    case PoolHealth::kTransactionMismatch:
+      return fmt::format(
+          "thin pool {0} has transaction id {1} in the kernel and {2} in LVM's metadata, so one of "
+          "the two is outdated. Restore LVM metadata with transaction_id = {1} for this pool with "
+          "`vgcfgrestore --force -f FILE {3}`. `vgcfgrestore --list {3}` lists the archived files. "
+          "If none has this id, save the current metadata (`vgcfgbackup -f FILE {3}`) and change "
+          "the id in the file",
+          name, condition.kernel_transaction, condition.metadata_transaction,
+          name.substr(0, name.find('/')));
+  }
+  return {};
+}
+
+Condition condition_of_pool(const VolumeGroup& group, const LogicalVolume& pool) {
+  if (pool.activation_failed)
+    return unusable("ThinPoolDamaged",
+                    fmt::format("LVM cannot activate thin pool {0}/{1}, probably because its "
+                                "metadata is damaged: run `lvmctl repair {0}/{1}`",
+                                group.name, pool.name));
+  const PoolHealth health = pool.pool_condition.value_or(PoolCondition{}).health();
+  if (health == PoolHealth::kOk) return {};
+  std::string message = describe_pool_problem(group.name + "/" + pool.name, *pool.pool_condition);
+  if (health == PoolHealth::kFailed || health == PoolHealth::kError)
+    return unusable("ThinPoolFailed", std::move(message));
+  return degraded("ThinPoolDegraded", std::move(message));
+}
+
+Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) {
+  if (lv.disk_access == DiskAccess::kComplete) return {};
+  if (lv.disk_access == DiskAccess::kSharedDisk)
+    return degraded("LegsShareDisk",
+                    "two legs of the mirror use the same disk, so its failure would lose the data: "
+                    "run `lvmctl disk list`, and separate the legs with pvmove");
+  if (lv.disk_access == DiskAccess::kStale)
+    return unusable(
+        kDiskReconnected,
+        "a disk has left the host and returned, and writes may be lost. lvmd reconnects each "
+        "volume as soon as nothing uses it: restart its pods, or unmount it and mount it again");
+  Condition cause;
+  for (std::uint32_t disk = 0; disk < group.physical_volumes.size(); ++disk)
+    if (const PhysicalVolume& pv = group.physical_volumes[disk];
+        (pv.missing || pv.has_failed_leg) && std::ranges::binary_search(lv.disks, disk))
+      cause = worse(std::move(cause), condition_of(group, pv));
+  if (lv.disk_access == DiskAccess::kMissing)
+    return unusable("PhysicalVolumeMissing", std::move(cause.message));
+  return degraded("LegFailed",
+                  "a mirror lacks a leg, so another failure may destroy the data: " +
+                      (cause.is_healthy() ? "if that lasts, check the disks, and run `lvmctl disk "
+                                            "reattach DISK` or `lvmctl disk replace OLD NEW`"
+                                          : cause.message));
+}
+
+Condition condition_of_copies(const VolumeGroup& group, const LogicalVolume& lv) {
+  if (group.tags.empty() || std::ranges::count(group.tags, std::string{kMismatchTag} + lv.id) == 0)
+    return {};
+  return degraded("CopiesDiffer",
+                  "the last scrub has found differences between the copies of a mirror: check the "
+                  "disks and the data, and run `lvmctl scrub --repair`");
+}
+
+Condition condition_of_content(const VolumeGroup& group, const LogicalVolume& lv,
+                               const std::set<Fault>& faults) {
+  if (faults.empty()) return {};
+  const std::string repair = fmt::format("run `lvmctl repair {}/{}`", group.name, lv.name);
+  if (faults.contains(Fault::kDamaged))
+    return unusable("FileSystemDamaged",
+                    "the file system is damaged and does not mount: " + repair);
+  if (faults.contains(Fault::kShutDown))
+    return unusable("FileSystemShutDown",
+                    "the file system has stopped after an error: make space in its pool if that is "
+                    "full, and restart its pods, or unmount it and mount it again");
+  if (faults.contains(Fault::kLostWrites))
+    return degraded(
+        "WritesLost",
+        "the volume has lost writes, because the kernel could not write cached data: make space in "
+        "its pool or repair the disk, restart its pods or mount it again, and check its data");
+  return degraded("FileSystemErrors",
+                  fmt::format("the kernel has recorded errors of the file system: stop its pods or "
+                              "unmount it, and {}{}",
+                              repair,
+                              content_of(lv).fs_type == "btrfs"
+                                  ? "; `btrfs device stats --reset` clears the counters"
+                                  : ""));
+}
+
+}  // namespace
+
+std::string_view to_string(Condition::State state) {
+  if (state == Condition::State::kHealthy) return "healthy";
+  return state == Condition::State::kDegraded ? "degraded" : "unusable";
+}
+
+Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
+  const std::string_view name = pv.paths.empty() ? short_id(pv.id) : pv.paths.front();
+  if (pv.hidden)
+    return unusable("DiskHidden",
+                    fmt::format("LVM's devices file hides disk {}, as it does after the disk's id "
+                                "has changed: import the devices with `lvm vgimportdevices {}`",
+                                name, group.name));
+  if (pv.missing && pv.paths.empty())
+    return unusable(
+        "DiskMissing",
+        fmt::format(
+            "disk {0} is missing: attach it again, or run `lvmctl disk replace {0} NEW_DISK`",
+            name));
+  if (pv.missing)
+    return unusable("DiskReturned", fmt::format("disk {0} has returned, but LVM has marked it as "
+                                                "missing: run `lvmctl disk reattach {0}`",
+                                                name));
+  if (pv.has_failed_leg)
+    return degraded("DiskFailed",
+                    fmt::format("disk {0} has had IO errors: run `lvmctl disk replace {0} "
+                                "NEW_DISK`, or `lvmctl disk reattach {0}` if it works again",
+                                name));
+  if (std::ranges::count(pv.tags, kRemovalTag) != 0)
+    return degraded(
+        "DiskBeingRemoved",
+        fmt::format("disk {0} is being emptied: unless that command still runs, continue with "
+                    "`lvmctl disk remove {0}`, or cancel with `lvmctl disk reattach {0}`",
+                    name));
+  return {};
+}
+
+Condition condition_of(const VolumeGroup& group, const LogicalVolume& lv,
+                       const std::set<Fault>& faults) {
+  const LogicalVolume* const pool = lv.role == LvRole::kThinPool ? &lv : group.find(lv.pool);
+  Condition found = condition_of_disks(group, lv);
+  if (pool != nullptr) {
+    // A pool that accepts no writes matters more than a lost leg. A volume cannot be reconnected
+    // to a damaged pool.
+    if (!found.is_unusable() || pool->disk_access < DiskAccess::kStale)
+      found = worse(condition_of_pool(group, *pool), std::move(found));
+  }
+  if (pool != &lv && !lv.is_active())
+    found = worse(
+        std::move(found),
+        unusable(
+            kVolumeInactive,
+            pool != nullptr && !pool->pool_condition && !lv.attr.ends_with('k')
+                ? fmt::format("the volume is not active, and neither is its thin pool: run `lvmctl "
+                              "repair {}/{}`",
+                              group.name, pool->name)
+                : fmt::format("the volume is not active: activate it with `lvchange -ay -K {}/{}`",
+                              group.name, lv.name)));
+  found = worse(std::move(found), condition_of_content(group, lv, faults));
+  return worse(std::move(found), condition_of_copies(group, pool != nullptr ? *pool : lv));
+}
+
+Status check_accessible(const VolumeGroup& group, const LogicalVolume& lv) {
+  const Condition condition = condition_of(group, lv);
+  if (!condition.is_unusable()) return {};
+  auto failure = fail(Code::kUnavailable, "cannot use volume {}: {}", lv.name, condition.message);
+  if (condition.reason != kVolumeInactive)
+    return std::move(failure).because(lv.disk_access >= DiskAccess::kStale
+                                          ? reason::kVolumeGroupUnavailable
+                                          : reason::kPoolUnavailable);
+  failure.error().code = Code::kFailedPrecondition;
+  return std::move(failure).because(reason::kVolumeInactive);
+}
+
+}  // namespace lvmd::model

@@ -1,0 +1,28 @@
+// Keeps pods away from file systems that have stopped, and records their faults [P-COND-4]. The
+// functions block.
+#pragma once
+
+#include <string>
+
+#include "internal/mount.pb.h"
+#include "lib/base/result.hpp"
+#include "lvmd/filesystem/paths/kubelet_target.hpp"
+#include "lvmd/mounts/mounter/volume.hpp"
+
+namespace lvmd::mounts::mounter {
+
+// Returns Unavailable, and records the fault, if the volume is mounted and its file system has shut
+// down or was made read-only by the kernel.
+[[nodiscard]] Status check_file_system_runs(const OpenVolume& volume);
+
+// Call it before a staging, a publication or a mount, while this process does not have the volume
+// open. Unmounts a staging mount that has stopped or has lost its disk, unless a pod still has it.
+// kubelet skips NodeUnstageVolume if the next pod already waits. Then waits until the worker has
+// reconnected the volume, or returns the volume's problem.
+[[nodiscard]] Status recover_volume(const internal::VolumeDevice& device,
+                                    const filesystem::KubeletRoot& kubelet);
+
+// Call it after an unmount.
+void forget_faults_of_mount(const filesystem::MountPoint& point);
+
+}  // namespace lvmd::mounts::mounter

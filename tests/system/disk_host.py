@@ -1,0 +1,99 @@
+"""A host whose disks a case can pull and attach. Its volume group is `vg`, and lvmd serves kubelet."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from tools.testbed.node import machine
+
+from .attributes_node import KEY, AttributesHost
+from .claim import Claim
+from .csi_node import ok
+from .lvmctl_host import FAILED
+
+DISKS = [f"/dev/disk/by-id/virtio-data{number}" for number in range(6)]
+_DRIVER = "/sys/bus/virtio/drivers/virtio_blk"
+
+
+class DiskHost(AttributesHost):
+    def pull(self, disk: str) -> None:
+        """Removes the disk from the kernel, as suddenly as a cable is pulled."""
+        self.shell(f"basename $(realpath /sys/block/$(basename $(realpath {disk}))/device) | "
+                   f"tee /run/case/$(basename {disk}) >{_DRIVER}/unbind")
+        self.until(f"! test -e {disk}")
+
+    def attach(self, disk: str) -> None:
+        """The disk gets another name if a table still refers to the former one."""
+        self.shell(f"cat /run/case/$(basename {disk}) >{_DRIVER}/bind")
+        self.until(f"test -e {disk}")
+
+    def await_status(self, text: str, code: int = FAILED) -> str:
+        """Returns the output of `lvmctl status` when it has the text."""
+        self.until(f"lvmctl status | grep '{text}'")
+        run = self.ctl("status", code)
+        print(run)
+        return run.out
+
+    def await_all_well(self) -> None:
+        self.until("lvmctl status | grep 'is healthy'")
+
+    def advice(self, command: str) -> str:
+        """Waits until `lvmctl status` quotes a command that begins so, and returns all of it."""
+        return re.findall(f"`({command}[^`]*)`", self.await_status(f"`{command}"))[0]
+
+    def change(self, words: str) -> str:
+        """Runs a command that has a plan, and returns the plan."""
+        run = self.ctl(f"{words.removeprefix('lvmctl ')} --yes")
+        print(run)
+        return run.out
+
+    def pod(self, options: str = "32Mi --class thin", fs_type: str = "ext4",
+            encrypted: bool = False) -> Claim:
+        """A published volume that has its own name as its data."""
+        claim = Claim(self, encrypted, fs_type).create(options)
+        ok(claim.stage())
+        ok(claim.publish())
+        self.shell(f"echo {claim.name} | dd of={claim.data} conv=fsync")
+        return claim
+
+    def assert_works(self, claim: Claim) -> None:
+        assert self.shell(f"dd if={claim.data} bs=4k count=1 iflag=direct status=none | head -1"
+                          ) == claim.name
+        self.shell(f"echo {claim.name} | dd of={claim.data} conv=fsync")
+
+    def serials(self) -> list[str]:
+        return sorted(disk["serial"] for disk in self.json("disk list"))
+
+    def assert_mirrored(self) -> None:
+        """Every LV has two legs in sync, on separate disks."""
+        self.await_all_well()
+        legs: dict[str, dict[str, set[str]]] = {}
+        for line in self.shell("pvs --segments --noheadings -o pv_name,lv_name").splitlines():
+            disk, _, name = line.strip().partition(" ")
+            if name and "pmspare" not in name:
+                [(volume, leg)] = re.findall(r"\[(.*)_r(?:image|meta)_(\d+)", name)
+                legs.setdefault(volume, {}).setdefault(leg, set()).add(disk)
+        for volume, (one, other) in ((name, each.values()) for name, each in legs.items()):
+            assert one.isdisjoint(other), (volume, legs)
+        assert self.shell("dmsetup status --target raid").count(" 2 AA ") == len(legs) > 0
+
+
+@contextmanager
+def disk_host(disks: int = 1, options: str = "--pool-size 256Mi",
+              share: Path | None = None) -> Iterator[DiskHost]:
+    """A new VM after `lvmctl setup` with the first of DISKS, or without it for 0 disks."""
+    with machine(share) as vm:
+        host = DiskHost(vm)
+        host.write("/root/key", KEY)
+        try:
+            if disks:
+                host.change(f"setup --volume-group vg --kubernetes {options} "
+                            + " ".join(f"--disk {disk}" for disk in DISKS[:disks]))
+            yield host
+        except Exception:
+            print(host.run("journalctl -n 90 -o short-monotonic --no-hostname; dmsetup status "
+                           "--noflush; timeout 20 lvs -a -o +devices; timeout 20 lvmctl status")[1])
+            raise

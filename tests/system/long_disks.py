@@ -1,0 +1,257 @@
+"""The commands for disks, under writers, in full pools, and with disks that fail meanwhile."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests import documents
+
+from .disk_host import DISKS, DiskHost, disk_host
+from .lvmctl_host import CONFIG, FAILED, GIB, MIB, MOUNTS, NOT_FOUND, UNAVAILABLE, USAGE
+
+_MIRROR = "--mirror --pool-size 64Mi"
+
+
+def begin(host: DiskHost, words: str, moving: str) -> None:
+    """Starts a command that moves to DISKS[2], and returns while pvmove slowly copies this LV."""
+    host.shell("echo 1 >/sys/module/dm_mirror/parameters/raid1_resync_throttle; "
+               f"(lvmctl {words} --yes; echo $? >/root/code) &>/root/moved &")
+    host.throttle("data2", 8 * MIB)
+    host.until(f"dmsetup deps -o devname vg-{moving} | grep pvmove")
+
+
+def hurry(host: DiskHost) -> None:
+    host.shell("echo 100 >/sys/module/dm_mirror/parameters/raid1_resync_throttle")
+    host.throttle("data2", 0)
+
+
+def end(host: DiskHost) -> int:
+    hurry(host)
+    host.until("test -s /root/code")
+    print(host.shell("cat /root/moved"))
+    return int(host.shell("cat /root/code; rm /root/code"))
+
+
+def assert_intact(host: DiskHost, name: str, checksum: str) -> None:
+    host.ctl(f"unmount {name}")
+    assert host.checksum(name) == checksum
+
+
+def test_the_guide_replaces_a_disk() -> None:
+    """[P-DISK-1, P-DISK-2, P-DISK-6, P-DISK-8]"""
+    with disk_host(0) as host:
+        def follow(name: str, old: int = 0, new: int = 0) -> str:
+            output = host.shell(
+                f"set -e; DISK={DISKS[0]} SECOND_DISK={DISKS[1]} OLD_DISK={DISKS[old]} "
+                f"NEW_DISK={DISKS[new]}\n"
+                'lvmctl() { case "$*" in status) command lvmctl status || true; return ;; '
+                '*list | *dry-run) ;; *) set -- "$@" --yes ;; esac; command lvmctl "$@"; }\n'
+                + documents.block(name))
+            print(output)
+            return output
+
+        follow("disks-mirror")
+        checksum = host.fill("data")
+        host.ctl("create thick 16Mi")
+        host.pull(DISKS[0])
+        host.await_status("is missing")
+        assert "data0" in follow("disks-status")
+        follow("disks-replace", 0, 2)
+        follow("disks-remove", 1, 3)
+        assert "All copies are equal" in follow("disks-scrub")
+        assert host.serials() == ["data2", "data3"]
+        host.assert_mirrored()
+        assert_intact(host, "data", checksum)
+
+
+def test_plans_refuse_what_would_fail_later() -> None:
+    """[P-DISK-1, P-DISK-2, P-DISK-9]"""
+    with disk_host(0) as host:
+        host.refuses(f"setup --mirror --disk {DISKS[0]}", USAGE, "two disks")
+        both = f"setup --disk {DISKS[0]} --disk {DISKS[1]}"
+        assert "if one disk fails" in host.ctl(f"{both} --dry-run").out
+        assert "if one disk fails" not in host.change(f"{both} --mirror --pool-size 128Mi")
+        small, coarse = (host.shell(f"truncate -s 100M /run/{size}; losetup -fb {size} --show /run/{size}")
+                         for size in (512, 4096))
+        before = host.shell("vgs -o seqno")
+        host.refuses(f"disk remove {DISKS[0]} --yes", FAILED, "legs need separate disks")
+        host.refuses(f"disk replace data0 {small} --yes", FAILED, "larger disk")
+        host.refuses(f"disk replace /dev/vdb {coarse} --yes", FAILED, "sectors of 4096")
+        host.refuses(f"disk replace /dev/vdb {DISKS[0]} --yes", USAGE, "same disk")
+        host.refuses("disk replace /dev/vdb /dev/vda --yes", FAILED, "in use")
+        host.refuses(f"disk remove {DISKS[2]} --yes", NOT_FOUND, "disk list")
+        assert "Erase /dev/vdb" in host.ctl(f"disk replace /dev/vdb {DISKS[2]} --dry-run").out
+        assert host.shell("vgs -o seqno") == before
+
+        host.change(f"setup --disk {small}")
+        host.shell(f"truncate -s 1124M /run/512; losetup -c {small}")
+        assert f"lvmctl disk resize {small}" in host.ctl("disk list").out
+        host.change(f"disk resize {small}")
+        assert host.json("disk list")[2]["sizeBytes"] > GIB
+        assert "Nothing" in host.change(f"disk resize {small}")
+
+
+@pytest.mark.parametrize(("disks", "options", "moving"), [
+    (1, "--pool-size 64Mi", "pool0_tdata"), (2, _MIRROR, "pool0_tdata_rimage_0")])
+def test_a_pool_fills_while_it_moves(disks: int, options: str, moving: str) -> None:
+    """[P-DISK-3, P-DISK-4, P-DISK-5]"""
+    with disk_host(disks, options) as host:
+        host.ctl("create data 200Mi --class thin")
+        host.shell("yes tenant | head -c 120M >/run/data; dd if=/run/data of=/dev/vg/data bs=1M "
+                   "count=8 conv=fsync")
+        begin(host, f"disk replace {DISKS[0]} {DISKS[2]}", moving)
+        host.shell("dd if=/run/data of=/dev/vg/data bs=1M oflag=direct conv=fsync")
+        host.ctl("snapshot data copy")
+        assert end(host) == 0
+        assert "aborts the move" in host.shell("journalctl -u lvmd")
+        host.shell("cmp -n 120M /run/data /dev/vg/data && cmp -n 120M /run/data /dev/vg/copy")
+        host.shell(f"cmp -i 20M -n 200M /dev/zero {DISKS[0]}")
+        host.await_all_well()
+        if disks == 2:
+            host.assert_mirrored()
+        else:
+            # No free extent has a part of the aborted copy.
+            host.shell(f"lvcreate -Zn -Wn -l 100%FREE -n rest vg $(realpath {DISKS[2]}):0-99 && "
+                       "! grep -q tenant /dev/vg/rest")
+
+
+def test_a_power_cut_and_a_kill_interrupt_a_removal() -> None:
+    """[P-DISK-2, P-DISK-4]"""
+    with disk_host(options="--pool-size 64Mi") as host:
+        thin = host.fill("thin", 4)
+        host.ctl("create data 128Mi")
+        host.ctl("mount data --format ext4")
+        host.change(f"setup --disk {DISKS[2]}")
+        begin(host, f"disk remove {DISKS[0]}", "data")
+        host.refuses("resize data 160Mi", UNAVAILABLE, "being moved")
+        host.ctl("create beside 8Mi")
+        thick = host.shell(f"head -c 8M /dev/urandom | tee {MOUNTS}/data/file | md5sum; sync; "
+                           "test -e /dev/mapper/vg-pvmove0")
+        host.machine.cut_power()
+        host.await_status("lvmctl disk remove", code=0)
+        host.until("lvmctl status")
+        assert (host.checksum("data"), host.checksum("thin")) == (thick, thin)
+
+        begin(host, f"disk remove {DISKS[0]}", "pool0_tdata")
+        host.shell("pkill -9 -x 'lvmctl|lvmd-pvmove'")
+        assert end(host) != 0
+        host.change(f"disk remove {DISKS[0]}")
+        assert "Nothing" in host.change(f"disk remove {DISKS[0]}")
+        assert host.serials() == ["data2"]
+        assert_intact(host, "data", thick)
+        assert_intact(host, "thin", thin)
+        host.await_all_well()
+
+
+@pytest.mark.parametrize("dying", [0, 2])
+def test_a_disk_dies_during_a_move(dying: int) -> None:
+    """[P-DISK-3, P-DISK-6]"""
+    with disk_host(2, _MIRROR) as host:
+        checksum = host.fill("data")
+        begin(host, f"disk replace {DISKS[0]} {DISKS[2]}", "pool0_tdata_rimage_0")
+        host.pull(DISKS[dying])
+        assert end(host) != 0
+        if dying == 0:
+            assert "LOST" not in host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
+        else:
+            assert "LOST" not in host.change(f"disk remove {DISKS[2]}")
+            host.change(f"disk reattach {DISKS[0]}")
+        host.assert_mirrored()
+        assert_intact(host, "data", checksum)
+
+
+def test_unreadable_sectors_are_not_copied_in_silence() -> None:
+    """[P-DISK-3, P-DISK-6]"""
+    with disk_host(0) as host:
+        host.shell(f"dmsetup create old --table '0 409600 linear {DISKS[0]} 2048'")
+        host.change(f"setup --volume-group vg --pool-size 0 --disk /dev/mapper/old --disk {DISKS[1]}")
+        host.shell("lvcreate -n plain -l 2 vg /dev/mapper/old:0-1 && "
+                   "lvcreate -n twice --type raid1 -m1 -l 2 vg /dev/mapper/old:2-4 /dev/vdc && "
+                   "head -c 8M /dev/urandom | tee /run/data >/dev/vg/twice && sync")
+        host.await_all_well()
+        first, second = (int(host.shell(f"dmsetup table | grep -E 'vg-{name}:' | grep -w "
+                                        "$(dmsetup info -c --noheadings -o devno old)").split()[-1]) + 4096
+                         for name in ("plain", "twice_rimage_."))
+        table = "".join(f"{start} {stop - start} linear {DISKS[0]} {start + 2048}\n{stop} 8 error\n"
+                        for start, stop in ((0, first), (first + 8, second)))
+        host.shell(f"dmsetup load old <<<'{table}{second + 8} {409600 - second - 8} linear {DISKS[0]} "
+                   f"{second + 2056}' && dmsetup resume old")
+        command = f"disk replace /dev/mapper/old {DISKS[2]} --yes"
+        assert "cannot read parts of plain," in host.ctl(command, FAILED).errors
+        host.ctl("remove --force --yes plain")
+        host.shell("lvremove -y -S 'lv_name=~^e7a5' vg")
+        assert "cannot erase" in host.ctl(command, FAILED).errors
+        host.ctl(f"{command} --force")
+        host.assert_mirrored()
+        for leg in host.shell("ls /dev/mapper/vg-twice_rimage_*").split():
+            host.shell(f"cmp /run/data {leg}")
+
+
+@pytest.mark.parametrize("disks", [1, 2])
+def test_a_dead_disk_without_a_mirror_costs_only_its_volumes(disks: int) -> None:
+    """[P-DISK-6]"""
+    with disk_host(disks) as host:
+        lost = host.pod()
+        host.shell(f"lvchange --addtag lvmd.v1:claim=shop/orders vg/{lost.name}")
+        if disks == 2:
+            host.shell("lvcreate -n kept -l 1 vg /dev/vdc && echo kept >/dev/vg/kept && sync")
+        host.pull(DISKS[0])
+        host.await_status("lvmctl disk replace")
+        assert lost.stats().response["volume_condition"]["abnormal"]
+        command = f"disk replace {DISKS[0]} {DISKS[2]}"
+        assert "in use" in host.ctl(f"{command} --yes", FAILED).errors
+        assert lost.unpublish().ok and lost.unstage().ok
+        assert "claim shop/orders" in host.ctl(command, USAGE).out
+        host.change(command)
+        host.await_all_well()
+        assert lost.stage().code == "NOT_FOUND"
+        assert host.volumes() == ({"kept"} if disks == 2 else set())
+        assert disks == 1 or host.shell("head -1 /dev/vg/kept") == "kept"
+        host.fill("new")
+        assert "Nothing" in host.change(command)
+
+
+def test_a_leg_returns_and_a_host_starts_without_one() -> None:
+    """[P-COND-2, P-DISK-1, P-DISK-6]"""
+    with disk_host(2, _MIRROR) as host:
+        claims = [host.pod(), host.pod("32Mi")]
+        host.await_all_well()
+        host.pull(DISKS[1])
+        for claim in claims:
+            host.assert_works(claim)
+        host.await_status("is missing")
+        host.attach(DISKS[1])
+        host.assert_mirrored()
+
+        host.shell(f"sync; dd if=/dev/zero of={DISKS[0]} bs=1M count=1 conv=fsync")
+        host.machine.cut_power()
+        host.until("lvmctl list | grep -c degraded | grep -x 2")
+        for claim in claims:
+            assert claim.stage().ok and claim.publish().ok
+            host.assert_works(claim)
+
+        # Without a new disk, the pool can grow again only without its mirror.
+        assert "NO MIRROR" in host.change(f"disk remove {DISKS[0]} --force")
+        host.await_health()
+        host.change(f"setup --mirror --disk {DISKS[2]}")
+        host.assert_mirrored()
+        for claim in claims:
+            host.assert_works(claim)
+
+
+def test_a_scrub_finds_and_repairs_a_difference() -> None:
+    """[P-DISK-8]"""
+    with disk_host(2, _MIRROR) as host:
+        host.ctl("create data 16Mi")
+        host.await_all_well()
+        assert "lvmd-scrub.timer" in host.shell("systemctl list-timers")
+        host.shell("dd if=/dev/urandom of=/dev/mapper/vg-data_rimage_1 seek=9 bs=1M count=1 conv=fsync")
+        assert host.run("systemctl start lvmd-scrub")[0] != 0
+        host.ctl("resize data 32Mi")
+        host.shell(f"echo 'metrics-address: 127.0.0.1:8080' >>{CONFIG}")
+        host.restart()
+        metrics = host.shell("curl -s http://127.0.0.1:8080/metrics")
+        assert 'reason="CopiesDiffer"} 1' in metrics and "last_scrub_timestamp_seconds{" in metrics
+        host.change(host.advice("lvmctl scrub"))
+        host.await_all_well()
+        host.shell("cmp /dev/mapper/vg-data_rimage_[01]")

@@ -1,0 +1,74 @@
+"""PostgreSQL runs under pgbench while both disks of its mirror die, one after the other."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+from tools.testbed import packages
+
+from .disk_host import DISKS, disk_host
+from .lvmctl_host import MOUNTS
+
+_PROGRAMS = ("initdb", "pg_amcheck", "pg_ctl", "pgbench", "postgres", "psql")
+
+
+def copy_postgres(share: Path) -> str:
+    """Copies Debian's PostgreSQL for the VM, and returns the directory of its programs there."""
+    packages.ensure("postgres")
+    version = max(Path("/usr/lib/postgresql").iterdir()).name
+    for kind in ("lib", "share"):
+        shutil.copytree(f"/usr/{kind}/postgresql/{version}", share / kind / "postgresql" / version,
+                        ignore=shutil.ignore_patterns("bitcode", "man"), ignore_dangling_symlinks=True)
+    listed = subprocess.run(["ldd", *(f"/usr/lib/postgresql/{version}/bin/{name}" for name in _PROGRAMS)],
+                            check=True, capture_output=True, text=True).stdout
+    for library in set(re.findall(r"=> (/\S+)", listed)):
+        if not re.search(r"/lib(c|m|resolv)\.so", library):
+            shutil.copy(library, share / "lib")
+    share.chmod(0o755)
+    return f"/mnt/lib/postgresql/{version}/bin"
+
+
+def test_no_transaction_fails(tmp_path: Path) -> None:
+    """[P-DISK-1, P-DISK-6]"""
+    programs = copy_postgres(tmp_path)
+    user = ("setpriv --reuid nobody --regid nogroup --clear-groups env -C / LD_LIBRARY_PATH=/mnt/lib "
+            f"PGDATA={MOUNTS}/db/data PGHOST=/tmp PGDATABASE=postgres {programs}")
+    with disk_host(2, "--mirror --pool-size 128Mi", tmp_path) as host:
+        host.ctl("create db 512Mi --class thin")
+        host.ctl("mount db --format ext4")
+        host.shell(f"mkdir -p /usr/share/zoneinfo; chown nobody {MOUNTS}/db && "
+                   f"{user}/initdb --data-checksums --no-locale")
+        start = f"{user}/pg_ctl start -t 240 -l /tmp/log -o \"-k /tmp -h '' -c jit=off\" >/dev/null"
+        host.shell(f"{start} && {user}/pgbench --initialize")
+        host.shell(f"(until test -e /run/stop; do {user}/pgbench --no-vacuum --client 2 --rate 20 "
+                   "--time 20 || echo FAILED; done; touch /run/stopped) &>/root/pgbench &")
+
+        def committed() -> int:
+            return int(host.shell(f"{user}/psql -Atc 'select count(*) from pgbench_history'"))
+
+        def await_transactions() -> None:
+            host.until(f"{user}/psql -Atc 'select count(*) > {committed() + 50} from pgbench_history' "
+                       "| grep -x t")
+
+        for old, new in ((0, 2), (1, 3)):
+            await_transactions()
+            host.pull(DISKS[old])
+            await_transactions()
+            host.change(f"disk replace {DISKS[old]} {DISKS[new]}")
+        await_transactions()
+        host.shell("touch /run/stop")
+        host.until("test -e /run/stopped")
+        report = host.shell("cat /root/pgbench")
+        assert "FAILED" not in report and set(re.findall(r"failed transactions: (\d+)", report)) == {"0"}
+        host.assert_mirrored()
+
+        # The check must read the new disks, and no cache.
+        host.shell(f"{user}/pg_ctl stop -t 240 && lvmctl unmount db && lvmctl mount db && {start}")
+        processed = sum(map(int, re.findall(r"actually processed: (\d+)", report)))
+        print(f"{processed} transactions")
+        assert committed() == processed
+        host.shell(f"{user}/pg_amcheck --install-missing --heapallindexed")
+        host.change("scrub")

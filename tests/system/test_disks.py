@@ -1,0 +1,23 @@
+"""A mirror outlives its disks. long_disks.py and long_conditions.py have the variations."""
+
+from __future__ import annotations
+
+from .disk_host import DISKS, disk_host
+from .lvmctl_host import MOUNTS
+
+
+def test_a_dead_disk_and_a_working_one_are_replaced() -> None:
+    """[P-COND-1, P-DISK-1, P-DISK-2, P-DISK-6, P-DISK-8]"""
+    with disk_host(2, "--mirror --pool-size 32Mi") as host:
+        checksum = host.fill("data")
+        host.pull(DISKS[0])
+        host.shell(f"touch {MOUNTS}/data/other && sync {MOUNTS}/data/other")
+        command = host.advice("lvmctl disk replace")
+        assert host.json("describe data")["condition"]["reason"] == "LegFailed"
+        assert "LOST" not in host.change(command.replace("NEW_DISK", DISKS[2]))
+        host.change(f"disk replace {DISKS[1]} {DISKS[3]}")
+        host.change("scrub")
+        assert host.serials() == ["data2", "data3"]
+        host.assert_mirrored()
+        host.ctl("unmount data")
+        assert host.checksum("data") == checksum
