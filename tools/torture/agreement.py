@@ -101,6 +101,8 @@ def _closed(entry: tuple[int, str, str] | None) -> tuple[int, str, str] | None:
 
 def _free(facts: Facts, name: str) -> int:
     device_class = CLASSES[name]
+    if device_class.mirrored:  # Each leg needs an extent for its superblock.
+        return max(0, int(facts.groups[device_class.group]["pv_free"]) - EXTENT)
     if not device_class.thin:
         return int(facts.groups[device_class.group]["vg_free_count"]) * EXTENT
     used = sum(row["lv_size"] for row in facts.volumes

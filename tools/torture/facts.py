@@ -12,7 +12,7 @@ from .layout import CLASSES, GROUPS
 _MARK = "== torture "
 _FIELDS = ("lv_name,vg_name,lv_size,lv_attr,lv_tags,pool_lv,origin,lv_active,lv_suspended,"
            "lv_kernel_major,lv_kernel_minor,lv_health_status")
-_GROUP_FIELDS = "vg_name,vg_extent_size,vg_free_count,vg_missing_pv_count,pv_name,pv_missing"
+_GROUP_FIELDS = "vg_name,vg_extent_size,vg_free_count,vg_missing_pv_count,pv_name,pv_missing,pv_free"
 # LVM's commands have their own time limit, so that a device that hangs does not hide the rest.
 _PARTS = {
     "lvs": f"timeout 60 lvs -a --units b --nosuffix --reportformat json -o {_FIELDS} "
@@ -45,6 +45,7 @@ class Facts:
     volumes: list[dict[str, Any]]
     """The rows of lvs, including hidden volumes. Sizes are in bytes."""
     groups: dict[str, dict[str, Any]]
+    """For each group, the row of vgs that has its fullest PV."""
     checked: str
     devices: list[dict[str, str]]
     table_bytes: dict[str, int]
@@ -68,7 +69,8 @@ def parse(output: str) -> Facts:
     text = {name: "\n".join(lines) for name, lines in parts.items()}
     return Facts(
         volumes=[_volume(row) for row in _rows(text["lvs"], "lv")],
-        groups={row["vg_name"]: row for row in _rows(text["vgs"], "vg")},
+        groups={row["vg_name"]: row for row in sorted(_rows(text["vgs"], "vg"),
+                                                      key=lambda row: -int(row["pv_free"]))},
         checked=text["vgck"],
         devices=[dict(zip(("name", "uuid", "major", "minor", "suspended", "open"),
                           line.split("|"))) for line in parts["dm"] if "|" in line],

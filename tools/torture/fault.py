@@ -31,6 +31,8 @@ class Fault(ABC):
     fills_pool: bool = False
     """True if writes to a full pool must fail soon. The kernel has one timeout for all pools, so
     the tenants then get a pool that does not grow."""
+    breaks_disk: bool = False
+    """True if the round compares the conditions of the volumes with reads, before and after `heal`."""
     off: str = ""
     """The reason why the kind runs only on request; "" if it runs by default."""
 

@@ -1,14 +1,16 @@
-"""Disks that hang, fail and disappear, and full pools and groups. All of them affect only one of
+"""Disks that hang, fail and disappear, and full pools and groups. Each of them affects only one of
 the groups."""
 
 from __future__ import annotations
 
 from .fault import Fault
-from .layout import FAULTY_GROUP, POOL, PV_BYTES, PV_START_SECTORS, PVS, linear_table
+from .layout import (
+    FAULTY_GROUP, MIRRORED_GROUP, POOL, POOL_DISK, PV_BYTES, PV_START_SECTORS, PVS, linear_table,
+)
 
 _PV = "pv_a1"
 _SECTORS = PV_BYTES // 512
-_DISK = PVS[_PV][1]
+_DISK = PVS[_PV][0]
 _FILLER = "zz-filler"
 
 
@@ -35,6 +37,7 @@ class Hang(Suspend):
 
 class _BadTable(Fault):
     table: str
+    breaks_disk = True
     times = 5
     hold = (2.0, 6.0)
 
@@ -45,11 +48,11 @@ class _BadTable(Fault):
         self.fixture.swap(_PV, linear_table(_PV))
         self.restore_missing()
 
-    def restore_missing(self) -> None:
+    def restore_missing(self, disk: str = f"/dev/mapper/{_PV}") -> None:
         """The administrator's repair of a PV that LVM has marked as missing and that volumes use.
         LVM itself removes the mark of other PVs."""
         self.fixture.try_shell(f"vgs --noheadings -o pv_missing {FAULTY_GROUP} | grep -q missing && "
-                             f"vgextend -q --restoremissing {FAULTY_GROUP} /dev/mapper/{_PV}")
+                               f"lvmctl disk reattach --yes {disk}")
 
 
 class Error(_BadTable):
@@ -67,17 +70,66 @@ class Flakey(_BadTable):
 class PvAway(_BadTable):
     name = "pv-away"
     how = "the disk of a PV unplugged (virtio, by sysfs) and found again"
-    table = ""
+    disk = _DISK
 
     def inject(self) -> None:
-        self._slot = self.fixture.shell(f"disk=$(readlink -e {_DISK}) && basename $(dirname $(realpath "
+        self._slot = self.fixture.shell(f"disk=$(readlink -e {self.disk}) && basename $(dirname $(realpath "
                                       "/sys/block/${disk#/dev/}/device))")
         self.fixture.shell(f"echo 1 >/sys/bus/pci/devices/{self._slot}/remove", timeout=60)
 
-    def heal(self) -> None:
+    def rescan(self) -> None:
         self.fixture.shell("echo 1 >/sys/bus/pci/rescan; udevadm settle; for _ in $(seq 50); do "
-                         f"test -b {_DISK} && exit 0; sleep 0.1; done; exit 1")
+                         f"test -b {self.disk} && exit 0; sleep 0.1; done; exit 1")
+
+    def heal(self) -> None:
+        self.rescan()
         super().heal()
+
+
+class RenamedDisk(PvAway):
+    name = "disk-renamed"
+    how = "the disk below a pool unplugged, and found again under another name"
+    disk = POOL_DISK
+    times, wanted = 3, 9
+
+    def heal(self) -> None:
+        self.rescan()
+        self.restore_missing(POOL_DISK)
+        self.fixture.await_health(90)
+
+
+class Replacement(Fault):
+    name = "disk-replaced"
+    how = "lvmctl disk replace of one half of the mirrors"
+    breaks_disk = True
+    times, wanted = 1, 3
+
+    def inject(self) -> None:
+        used = {path.rpartition("/")[2] for path in self.fixture.shell(
+            f"vgs --noheadings -o pv_name {MIRRORED_GROUP}").split()}
+        self._old = self.random.choice(sorted(used))
+        [self._new] = {pv for pv in PVS if pv.startswith("pv_b")} - used
+
+    def heal(self) -> None:
+        self.fixture.shell(f"lvmctl disk replace --yes /dev/mapper/{self._old} /dev/mapper/{self._new}",
+                           timeout=1800)
+
+
+class DeadLeg(Replacement):
+    name = "disk-dead"
+    how = "dm-error below one half of the mirrors, and lvmctl disk replace after 16 to 20 s"
+    hold = (16.0, 20.0)
+    told = True
+
+    def inject(self) -> None:
+        super().inject()
+        self.fixture.swap(self._old, f"0 {_SECTORS} error")
+
+    def heal(self) -> None:
+        super().heal()
+        disk, start = PVS[self._old]
+        self.fixture.shell(f"dd if=/dev/zero of={disk} seek={start} count=8 oflag=direct")
+        self.fixture.swap(self._old, linear_table(self._old))
 
 
 class GroupFull(Fault):
@@ -146,4 +198,5 @@ class MetadataFull(Fault):
             "exit 0; done; exit 1", timeout=180)
 
 
-FAULTS: list[type[Fault]] = [Suspend, Hang, Error, Flakey, PvAway, GroupFull, PoolFull, MetadataFull]
+FAULTS: list[type[Fault]] = [Suspend, Hang, Error, Flakey, PvAway, RenamedDisk, Replacement, DeadLeg,
+                             GroupFull, PoolFull, MetadataFull]

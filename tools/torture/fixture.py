@@ -10,11 +10,13 @@ from tools.testbed.vm import Machine
 
 from . import facts
 from .layout import (
-    CONFIG, ERASURE_PREFIX, EXTENT, GROUPS, LANE_GROUPS, POOL, POOL_BYTES, PVS, SLOT, TENANT_DISK,
-    TENANT_GROUP, linear_table, tenant_config,
+    CONFIG, ERASURE_PREFIX, EXTENT, FAULTY_GROUP, GROUPS, LANE_GROUPS, MIRRORED_GROUP, POOL,
+    POOL_BYTES, POOL_DISK, PV_BYTES, PVS, SLOT, TENANT_DISK, TENANT_GROUP, linear_table,
+    tenant_config,
 )
 from .model import Entry, Operation, Volume
 from .plan import lines
+from .tally import RIGHT_AGAIN_SECONDS
 from .tenants.combination import DIRECTORY as TENANCY
 from .tenants.combination import GROUP_BYTES
 
@@ -82,11 +84,11 @@ class Fixture:
         machine.write_file(_DEVICES_PATH, f"#!/bin/sh\nset -e\nmodprobe dm_thin_pool\nudevadm settle\n{script}".encode(), 0o755)
         machine.write_file("/etc/systemd/system/torture-devices.service", _UNIT.encode())
         self.shell(_PREPARE)
-        for group in LANE_GROUPS:
-            pvs = " ".join(f"/dev/mapper/{pv}" for pv, (owner, _) in PVS.items() if owner == group)
+        for group, pvs in ((FAULTY_GROUP, f"{POOL_DISK} /dev/mapper/pv_a1"),
+                           (MIRRORED_GROUP, "/dev/mapper/pv_b0 /dev/mapper/pv_b1")):
             # A small metadata area, which can be filled in seconds, has space for a hundred volumes.
-            self.shell(f"pvcreate -q --metadatasize 128k --dataalignment 128k {pvs} && "
-                       f"vgcreate -q {group} {pvs}")
+            self.shell(f"pvcreate -q -y --metadatasize 128k --dataalignment 128k "
+                       f"--setphysicalvolumesize {PV_BYTES}b {pvs} && vgcreate -q {group} {pvs}")
             self._create_pool(group)
         self.shell(f"pvcreate -q -y --setphysicalvolumesize {GROUP_BYTES}b {TENANT_DISK} && "
                    f"vgcreate -q {TENANT_GROUP} {TENANT_DISK} && "
@@ -100,11 +102,15 @@ class Fixture:
             raise RuntimeError(f"lvmd does not serve before the first round: {said}")
 
     def _create_pool(self, group: str) -> None:
+        if group == MIRRORED_GROUP:
+            self.shell(f"lvcreate -q -y --type raid1 -L {POOL_BYTES}b -n {POOL} {group} && "
+                       f"lvcreate -q -y --type raid1 -l 1 -n metadata {group} && "
+                       f"lvconvert -q -y --type thin-pool --poolmetadata metadata {group}/{POOL}")
+            return
         # The pool is on the first PV only, so that faults of the other PVs do not affect it.
         # Data, metadata and spare always get the same extents, because nothing erases them.
-        first = next(pv for pv, (owner, _) in PVS.items() if owner == group)
         self.shell(f"lvcreate -q -y --type thin-pool -L {POOL_BYTES}b -n {POOL} {group} "
-                   f"/dev/mapper/{first}:0-{POOL_BYTES // EXTENT + 1}")
+                   f"{POOL_DISK}:0-{POOL_BYTES // EXTENT + 1}")
 
     def reset_pools(self, state: str) -> None:
         """Removes all thin volumes of the lanes. `state` is as `Fault.pools`."""
@@ -230,6 +236,22 @@ class Fixture:
         answers: list[dict[str, Any]] = [json.loads(line) for line in done.output.splitlines()]
         return {(volume.name, offset): Read(answer["errno"], answer["contents"])
                 for (volume, offset), answer in zip(wanted, answers, strict=True)}
+
+    def falsely_healthy(self) -> list[str]:
+        """The volumes of the lanes that cannot be read, although lvmd has called them healthy before
+        and after the time in which it must notice a fault."""
+        suspects = None
+        for pause in (0, RIGHT_AGAIN_SECONDS):
+            listed = json.loads(self.try_shell(f"sleep {pause}; lvmctl list -o json 2>/dev/null"))
+            paths = " ".join(each["path"] for each in listed if each["volumeGroup"] in LANE_GROUPS
+                             and each["condition"]["state"] in ("healthy", "degraded")
+                             and (suspects is None or each["path"] in suspects))
+            suspects = self.try_shell(
+                f"for path in {paths}; do dd if=$path of=/dev/null bs=4k count=1 iflag=direct 2>&1 | "
+                "grep -q Input/output && echo $path; done").split()
+            if not suspects:
+                break
+        return suspects
 
     def swap(self, pv: str, table: str) -> None:
         """Replaces the device-mapper table below a PV, as suddenly as a disk fails."""

@@ -25,33 +25,40 @@ class DeviceClass:
     group: str
     thin: bool
     erases: bool = False
+    mirrored: bool = False
 
 
 LANE_GROUPS = ("vg_a", "vg_b")
 GROUPS = (*LANE_GROUPS, TENANT_GROUP)
 FAULTY_GROUP = "vg_a"
 """The group whose devices faults affect. The other groups must not be affected."""
+MIRRORED_GROUP = "vg_b"
+"""The group whose disks are replaced. It has two of its three PVs at any time."""
 
 CLASSES = {entry.name: entry for entry in (
     DeviceClass("thick-a", "vg_a", False, erases=True),
     DeviceClass("thin-a", "vg_a", True, erases=True),
-    DeviceClass("thick-b", "vg_b", False), DeviceClass("thin-b", "vg_b", True))}
+    DeviceClass("thick-b", "vg_b", False, mirrored=True), DeviceClass("thin-b", "vg_b", True))}
 
 LANES = ("thick-a", "thin-a", "thin-a", "thick-b", "thin-b")
 """The class that each lane of the client uses. Lanes share no volumes."""
 
-# The PVs are device-mapper devices, so that the devices below them can be changed while they are in
+# Most PVs are device-mapper devices, so that the devices below them can be changed while they are in
 # use. They begin after the first MiB of the disk, so that LVM finds no label on the disk itself. A
 # disk that was unplugged may get another name in /dev.
 _DISKS = "/dev/disk/by-id/virtio-data"
-PVS = {"pv_a0": ("vg_a", f"{_DISKS}0"), "pv_a1": ("vg_a", f"{_DISKS}1"), "pv_b0": ("vg_b", f"{_DISKS}2")}
 PV_START_SECTORS = 2048
+# The disk and the first sector.
+PVS = {"pv_a1": (f"{_DISKS}1", PV_START_SECTORS),
+       **{f"pv_b{n}": (f"{_DISKS}0", PV_START_SECTORS + n * PV_BYTES // 512) for n in range(3)}}
+POOL_DISK = f"{_DISKS}2"
+"""The PV that has the pool of FAULTY_GROUP."""
 TENANT_DISK = f"{_DISKS}3"
 
 
 def linear_table(pv: str) -> str:
     """The device-mapper table of an intact PV."""
-    return f"0 {PV_BYTES // 512} linear {PVS[pv][1]} {PV_START_SECTORS}"
+    return f"0 {PV_BYTES // 512} linear {PVS[pv][0]} {PVS[pv][1]}"
 
 
 def round_up(size: int) -> int:
@@ -67,7 +74,7 @@ device-classes:
     type: thin
     spare-gb: 0
     thin-pool: {name: pool, overprovision-ratio: 4.0}
-  - {name: thick-b, volume-group: vg_b, spare-gb: 0}
+  - {name: thick-b, volume-group: vg_b, spare-gb: 0, lvcreate-options: [--type=raid1, --mirrors=1]}
   - name: thin-b
     volume-group: vg_b
     type: thin

@@ -83,8 +83,9 @@ class Round:
         self._fixture.start_client(number, plan, _PATIENCE_SECONDS)
         if kind_of_fault is not NoFault:
             self._tenancy.begin_faults()
-        spans = self._inject(number, fault, chance)
-        found = self._end()
+        found: list[Finding] = []
+        spans = self._inject(number, fault, chance, found)
+        found += self._end()
         ends = [*(begin for begin, _ in spans), self._fixture.now()][1:]
         injections = [Injection(begin, healed, until)
                       for (begin, healed), until in zip(spans, ends, strict=True)]
@@ -102,9 +103,13 @@ class Round:
         self._directory.mkdir(parents=True, exist_ok=True)
         (self._directory / f"round-{number}.log").write_text(evidence, encoding="utf-8")
 
-    def _inject(self, number: int, fault: Fault,
-                chance: random.Random) -> list[tuple[int, int]]:
-        """The times at which each fault began and was healed."""
+    def _check_conditions(self, fault: Fault) -> list[Finding]:
+        paths = self._fixture.falsely_healthy() if fault.breaks_disk else []
+        return [Finding("wrong", f"{path} cannot be read, and is called usable") for path in paths]
+
+    def _inject(self, number: int, fault: Fault, chance: random.Random,
+                found: list[Finding]) -> list[tuple[int, int]]:
+        """The times at which each fault began and was healed. Adds its findings to `found`."""
         spans = []
         for _ in range(fault.times):
             if spans or not fault.pools:
@@ -114,9 +119,11 @@ class Round:
             try:
                 fault.inject()
                 time.sleep(chance.uniform(*fault.hold))
+                found += self._check_conditions(fault)
             finally:
                 fault.heal()
             spans.append((begin, self._fixture.now()))
+            found += self._check_conditions(fault)
             if fault.ends_client:
                 self._fixture.resume_client(number, _PATIENCE_SECONDS)
                 self._tenancy.resume()

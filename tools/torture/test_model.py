@@ -78,7 +78,8 @@ def facts(*rows: dict[str, Any], **changes: Any) -> Facts:
                for group in GROUPS))
     good: dict[str, Any] = {
         "volumes": [*pools, *rows],
-        "groups": {name: {"vg_free_count": "0"} for name in ("vg_a", "vg_b")}, "checked": "agreed",
+        "groups": {name: {"vg_free_count": "0", "pv_free": "0"} for name in ("vg_a", "vg_b")},
+        "checked": "agreed",
         "devices": [device(f"vg_a-{row['lv_name']}") for row in rows],
         "table_bytes": {f"vg_a-{row['lv_name']}": row["lv_size"] for row in rows}, "intents": [],
         "mounts": [], "processes": [Process(pid, 1, "S", name) for pid, name in enumerate(names, 100)], "told": told,
