@@ -21,30 +21,44 @@ from .options import Options
 # The speed of a shared host drifts within seconds, so the turns are short. Their number is even, so
 # each volume goes first equally often.
 _TURNS, _TURN_MS, _LIMITED_MS = 60, 250, 6000
+_VERDICTS = {True: "met", False: "missed", None: "none"}
 _MOUNTS = "/run/lvmd/mounts"
-_GROUP = "vgcreate -q vg /dev/disk/by-id/virtio-data0 && mkdir -p /etc/topolvm"
-_CONFIG = """\
-device-classes: [{name: thick, volume-group: vg, default: true, spare-gb: 0}]
+_GROUP = """
+set -e
+disk=/dev/disk/by-id/virtio-data
+vgcreate -q vg ${disk}0
+lvcreate -qy --type thin-pool -L 512M -n pool vg
+lvmctl setup --yes --mirror --pool-size 512Mi --disk ${disk}1 --disk ${disk}2
+cat >>/etc/topolvm/lvmd.yaml <<END
+  - {name: single, volume-group: vg, spare-gb: 0}
+  - {name: single-thin, volume-group: vg, type: thin, thin-pool: {name: pool, overprovision-ratio: 5}}
+END
+systemctl restart lvmd
 """
 # Below 512 MiB, mkfs.ext4 would choose blocks of 1 KiB.
 _VOLUMES = f"""
 set -e
-systemctl start lvmd-ro.socket
+until lvmd health; do sleep 1; done
 printf passphrase >/root/key
-for name in plain limited; do lvmctl create $name 1Gi; lvmctl mount $name --format ext4; done
+for each in plain:single limited:single thin:single-thin mirrored:thick mirrored-thin:thin; do
+  lvmctl create ${{each%:*}} 1Gi --class ${{each#*:}}
+  lvmctl mount ${{each%:*}} --format ext4
+done
 for name in encrypted limited-luks; do
-  lvmctl create $name 1Gi --encrypted
+  lvmctl create $name 1Gi --class single --encrypted
   lvmctl mount $name --format ext4 --key-file /root/key
 done
 lvcreate -qy -L 1G -n lv vg
+lvcreate -qy --type raid1 -m 1 -L 1G -n raid1 lvmd
 lvcreate -qy -L 1040M -n luks vg
 cryptsetup luksFormat -q --pbkdf pbkdf2 --sector-size 512 /dev/vg/luks /root/key
 cryptsetup open --key-file /root/key /dev/vg/luks luks
-for device in /dev/vg/lv /dev/mapper/luks; do
+for device in /dev/vg/lv /dev/lvmd/raid1 /dev/mapper/luks; do
   mkfs.ext4 -q -E lazy_itable_init=0 $device
   mount --mkdir $device {_MOUNTS}/$(basename $device)
 done
 for path in {_MOUNTS}/*; do dd if=/dev/zero of=$path/file bs=1M count=64 conv=fsync; done
+while dmsetup status --target raid | grep -qv idle; do sleep 1; done
 """
 # By the option of lvmctl that limits it: fio's pattern, block size and figure, and the limit.
 _LOADS = {
@@ -53,8 +67,10 @@ _LOADS = {
     "read-iops": ("randread", "4k", "iops", 200),
     "write-iops": ("randwrite", "4k", "iops", 200),
 }
-# A volume of lvmd, the same made by hand, and the smallest ratio.
-_PAIRS = (("plain", "lv", 0.97), ("encrypted", "luks", 0.95))
+# A volume of lvmd, another volume, and the smallest ratio. The goals are beside the same made by
+# hand. The others show what a layout costs beside a thick volume.
+_PAIRS = (("plain", "lv", 0.97), ("encrypted", "luks", 0.95), ("mirrored", "raid1", 0.95),
+          ("thin", "plain", 0), ("mirrored", "plain", 0), ("mirrored-thin", "plain", 0))
 
 
 def run(progress: Progress, output: Path, _options: Options) -> int:
@@ -64,27 +80,27 @@ def run(progress: Progress, output: Path, _options: Options) -> int:
         _copy_fio(Path(share))
         # lvmd is not in the path of the data, so the build of the tests serves.
         with installed_vm(progress, Path(share)) as machine:
-            node = Node(machine, _GROUP, _CONFIG)
+            node = Node(machine, _GROUP, None)
             node.shell(_VOLUMES)
             for load in _LOADS:
                 progress(f"measuring {load}")
                 rows += [_compare(node, load, *pair) for pair in _PAIRS]
                 rows += [_limit(node, load, name) for name in ("limited", "limited-luks")]
     (output / "io.json").write_text(json.dumps(rows, indent=2), encoding="utf-8")
-    print(f"{'load':24}{'volume':14}ratio  noise  goal")
+    print(f"{'load':24}{'volume':14}{'beside':8}ratio  noise  goal")
     for row in rows:
-        print(f"{row['load']:24}{row['volume']:14}{row['ratio']:5.2f}  {row['noise']:5.2f}  "
-              f"{'met' if row['met'] else 'missed'}")
-    return 0 if all(row["met"] for row in rows) else 1
+        print(f"{row['load']:24}{row['volume']:14}{row['beside']:8}{row['ratio']:5.2f}  "
+              f"{row['noise']:5.2f}  {_VERDICTS[row['met']]}")
+    return 1 if any(row["met"] is False for row in rows) else 0
 
 
-def _compare(node: Node, load: str, ours: str, by_hand: str, goal: float) -> dict[str, object]:
+def _compare(node: Node, load: str, ours: str, beside: str, goal: float) -> dict[str, object]:
     """The geometric mean of the turns' ratios. The noise is twice its standard error."""
-    figures = _measure(node, load, [ours, by_hand, by_hand, ours] * (_TURNS // 2), _TURN_MS)
-    logs = [math.log(one / other) for one, other in zip(figures[ours], figures[by_hand])]
+    figures = _measure(node, load, [ours, beside, beside, ours] * (_TURNS // 2), _TURN_MS)
+    logs = [math.log(one / other) for one, other in zip(figures[ours], figures[beside])]
     ratio, noise = math.exp(statistics.mean(logs)), 2 * statistics.stdev(logs) / _TURNS ** 0.5
-    return {"load": load, "volume": ours, "ratio": ratio, "noise": noise,
-            "met": ratio >= goal or ratio + noise >= 1}
+    return {"load": load, "volume": ours, "beside": beside, "ratio": ratio, "noise": noise,
+            "met": (ratio >= goal or ratio + noise >= 1) if goal else None}
 
 
 def _limit(node: Node, load: str, volume: str) -> dict[str, object]:
@@ -92,7 +108,8 @@ def _limit(node: Node, load: str, volume: str) -> dict[str, object]:
     node.shell(f"lvmctl limit {volume} --{load} {limit}")
     ratio = _measure(node, load, [volume], _LIMITED_MS)[volume][0] / limit
     node.shell(f"lvmctl limit {volume} --{load} unlimited")
-    return {"load": load, "volume": volume, "ratio": ratio, "noise": 0.0, "met": abs(ratio - 1) <= 0.1}
+    return {"load": load, "volume": volume, "beside": "limit", "ratio": ratio, "noise": 0.0,
+            "met": abs(ratio - 1) <= 0.1}
 
 
 def _measure(node: Node, load: str, volumes: list[str], milliseconds: int) -> dict[str, list[float]]:
