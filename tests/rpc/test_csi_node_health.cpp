@@ -35,8 +35,7 @@ TEST_CASE("the statistics have the condition of the volume [P-CSI-27]", "[rpc]")
   csi::v1::NodeGetVolumeStatsResponse stats;
   REQUIRE(under_test.call(&Stub::NodeGetVolumeStats, stats_request(), &stats).ok());
   CHECK(stats.volume_condition().abnormal());
-  CHECK(stats.volume_condition().message() ==
-        "the kernel has recorded errors of the file system: sick is 1");
+  CHECK(stats.volume_condition().message() == "the file system counts these errors: sick is 1");
 }
 
 TEST_CASE("the health of a volume has the errors of its file system [P-CSI-28]", "[rpc]") {
@@ -99,8 +98,11 @@ TEST_CASE("a health request needs a volume handle and kubelet paths [P-CSI-20, P
   CHECK(status.error_message().starts_with(field));
   request = {};
   request.set_volume_id("unknown");
-  CHECK(under_test.call(&Stub::NodeGetVolumeHealth, request).error_code() ==
-        grpc::StatusCode::UNAVAILABLE);  // the fake node has groups that cannot be read
+  // The fake node has groups that cannot be read.
+  csi::v1::NodeGetVolumeHealthResponse response;
+  REQUIRE(under_test.call(&Stub::NodeGetVolumeHealth, request, &response).ok());
+  REQUIRE(response.volume_health().health_statuses_size() == 1);
+  CHECK(response.volume_health().health_statuses(0).reason() == "VolumeGroupUnavailable");
 }
 
 TEST_CASE("the health of the storage lists groups with problems by kind [P-CSI-29]", "[rpc]") {

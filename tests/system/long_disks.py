@@ -101,7 +101,8 @@ def test_a_pool_fills_while_it_moves(disks: int, options: str, moving: str) -> N
                    "count=8 conv=fsync")
         begin(host, f"disk replace {DISKS[0]} {DISKS[2]}", moving)
         host.shell("dd if=/run/data of=/dev/vg/data bs=1M oflag=direct conv=fsync")
-        host.ctl("snapshot data copy")
+        # pvmove suspends the volumes briefly whenever it begins or ends.
+        host.shell(f"until lvmctl snapshot data copy; do test $? = {UNAVAILABLE} || exit; done")
         assert end(host) == 0
         assert "aborts the move" in host.shell("journalctl -u lvmd")
         host.shell("cmp -n 120M /run/data /dev/vg/data && cmp -n 120M /run/data /dev/vg/copy")

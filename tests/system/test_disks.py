@@ -6,8 +6,8 @@ from .disk_host import DISKS, disk_host
 from .lvmctl_host import MOUNTS
 
 
-def test_a_dead_disk_and_a_working_one_are_replaced() -> None:
-    """[P-COND-1, P-DISK-1, P-DISK-2, P-DISK-6, P-DISK-8]"""
+def test_both_disks_are_replaced_and_a_file_system_is_repaired() -> None:
+    """[P-COND-1, P-DISK-1, P-DISK-2, P-DISK-6, P-DISK-7, P-DISK-8]"""
     with disk_host(2, "--mirror --pool-size 32Mi") as host:
         checksum = host.fill("data")
         host.pull(DISKS[0])
@@ -20,4 +20,6 @@ def test_a_dead_disk_and_a_working_one_are_replaced() -> None:
         assert host.serials() == ["data2", "data3"]
         host.assert_mirrored()
         host.ctl("unmount data")
+        host.shell("dd if=/dev/zero of=/dev/vg/data seek=2 count=2 conv=fsync")
+        host.change("repair data")
         assert host.checksum("data") == checksum

@@ -71,13 +71,13 @@ struct Step {
   const char* failpoint;
 };
 
-// One of each process, where the most is half done; and all the others.
+// The steps at which the most is half done, and all the others.
 constexpr auto kMiddleSteps = std::to_array<Step>({
     {"lvmd-worker vg_thick", "worker.ran"},
     {"lvmd-server", "server.replied"},
-    {"lvmd-observer vg_thick", "worker.ran"},
 });
 constexpr auto kOtherSteps = std::to_array<Step>({
+    {"lvmd-observer vg_thick", "worker.ran"},
     {"lvmd-worker vg_thick", "worker.begun"},
     {"lvmd-worker vg_thick", "worker.finished"},
     {"lvmd-worker vg_thick", "worker.ended"},

@@ -69,7 +69,7 @@ TEST_CASE("plain volumes read the same as in LVM's report [P-LIST-3]", "[.][long
 }
 
 TEST_CASE("LVM's reports write no copy of the metadata, and so print nothing about it [P-RUN-24]",
-          "[system]") {
+          "[.][long]") {
   const LoopGroup group{"vgd_archived", 1};
   const model::VgAccess access = group.access();
   // When LVM writes an archive, it prints a line if all archives of the group exceed 128 MiB.

@@ -30,6 +30,8 @@ TEST_CASE("a mount outlives lvmd [P-MOUNT-1]", "[system]") {
   must("systemctl restart lvmd.service");
   CHECK(host_sees(mount.target(), "FSTYPE") == "ext4");
   Client again{kSocket};
+  // On a slow host, lvmd is ready before it has read the group (P-STOP-1).
+  REQUIRE(eventually([&] { return again.free_bytes("thick").ok(); }));
   CHECK(mounted(again, request_for(name)).target() == mount.target());
 }
 

@@ -164,7 +164,7 @@ TEST_CASE("a target is not reached through symbolic links [P-MOUNT-2]", "[system
   must("rm -r '" + at("a") + "'");
 }
 
-TEST_CASE("Mount refuses a target directory that is not empty [P-MOUNT-15]", "[system]") {
+TEST_CASE("Mount refuses a target directory that is not empty [P-MOUNT-15]", "[.][long]") {
   MountFixture fixture;
   const std::string name = fixture.volume();
   const std::string directory = at("not-empty");
@@ -207,7 +207,7 @@ TEST_CASE("Mount refuses a target directory that is not empty [P-MOUNT-15]", "[s
   REQUIRE(fixture.client().unmount(unmount_of(directory)).ok());
 }
 
-TEST_CASE("Mount refuses a target that has a different mount [P-MOUNT-8]", "[system]") {
+TEST_CASE("Mount refuses a target that has a different mount [P-MOUNT-8]", "[.][long]") {
   MountFixture fixture;
   const std::string first = fixture.volume();
   const std::string second = fixture.volume();
@@ -289,7 +289,7 @@ TEST_CASE(
   CHECK(host_sees(mount.target(), "FSTYPE").empty());
 }
 
-TEST_CASE("a list has every mount below the roots, whoever made it [P-MOUNT-12]", "[system]") {
+TEST_CASE("a list has every mount below the roots, whoever made it [P-MOUNT-12]", "[.][long]") {
   MountFixture fixture;
   const std::string name = fixture.volume();
   const auto mount = mounted(fixture.client(), request_for(name, "ext4"));

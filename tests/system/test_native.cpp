@@ -152,7 +152,7 @@ TEST_CASE("a volume made by hand is listed within a second, though nothing polls
                    std::chrono::seconds{1}));
 }
 
-TEST_CASE("Watch reports a manual extension of a group [P-WATCH-2]", "[system]") {
+TEST_CASE("Watch reports a manual extension of a group [P-WATCH-2]", "[.][long]") {
   Scratch scratch;
   const auto watch = scratch.client.watch();
   const auto first = watch->next(kCallLimit);

@@ -61,7 +61,7 @@ Answer<proto::Empty> removed_while(const std::string& failpoint, const std::stri
 
 }  // namespace
 
-TEST_CASE("RemoveLV refuses the external origin of a thin volume [P-REMOVE-4]", "[system]") {
+TEST_CASE("RemoveLV refuses the external origin of a thin volume [P-REMOVE-4]", "[.][long]") {
   Scratch scratch;
   const std::string origin = scratch.name("thick");
   const ByHand by_hand{{"hand_clone"}};

@@ -218,7 +218,10 @@ Result<model::VolumeGroup> VgReader::read_report(const model::VgAccess& access,
   auto group = report::parse_report(*report, volume_group_);
   if (!group) return group;
   RETURN_IF_ERROR(add_kernel_state(*group));
-  ASSIGN_OR_RETURN(const auto devices, device_mapper_.devices(volume_group_, group->id, {}));
+  model::VgDevices devices;
+  if (std::ranges::any_of(group->logical_volumes, &model::LogicalVolume::is_active)) {
+    ASSIGN_OR_RETURN(devices, device_mapper_.devices(volume_group_, group->id, {}));
+  }
   add_disk_access(*group, devices);
   return group;
 }

@@ -1,6 +1,5 @@
-#include <catch2/catch.hpp>
-
 #include "lvmctl/placement.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::ctl {
 

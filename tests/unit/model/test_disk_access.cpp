@@ -1,7 +1,6 @@
-#include <catch2/catch.hpp>
-
 #include "lvmd/model/condition.hpp"
 #include "lvmd/model/disk_access.hpp"
+#include "tests/catch_runner/catch.hpp"
 
 namespace lvmd::model::disk_access_test {
 namespace {

@@ -5,7 +5,6 @@
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
-using namespace lvmd::model;
 using namespace lvmd::filesystem;
 
 namespace {

@@ -87,8 +87,8 @@ Result<bool> Flushes::prepare(const model::VolumeGroup& group, const model::Logi
   // LVM would skip the message that creates the snapshot, and damage the pool (ADR 29).
   if (device->suspended)
     return fail(Code::kUnavailable,
-                "source_volume {} is suspended: try again, or run `dmsetup "
-                "resume {}`",
+                "source_volume {} is suspended: try again. If it stays suspended although no LVM "
+                "command runs and no disk is being emptied, run `dmsetup resume {}`",
                 source.name, source.path);
   if (const Flush* const earlier = find(source.name); earlier != nullptr && earlier->has_thawed())
     forget(source.name);
