@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <csignal>
+#include <memory>
 #include <thread>
 
 #include "lib/base/disks.hpp"
@@ -31,6 +33,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kMoveInterval{100};
 constexpr std::chrono::seconds kMoveLockTimeout{30};
+constexpr std::uint64_t kMoveSector = 512;
 // pvmove runs while this process holds LVM's lock, so it gets locks of its own.
 constexpr const char* kPrivateLocks = "/run/lvmd/pvmove-locks";
 // No writer fills more than this during one LVM command.
@@ -132,6 +135,7 @@ class LockedGroup {
 
   Result<Process> start(std::vector<std::string> command) {
     std::vector<std::string> devices;
+    devices.reserve(group_.physical_volumes.size());
     for (const model::PhysicalVolume& pv : group_.physical_volumes)
       devices.push_back(pv.missing ? kStandInPrefix + pv.id : pv.device);
     const auto filter = model::only_devices(devices);
@@ -183,18 +187,95 @@ Result<double> read_progress(const std::string& volume_group) {
          parse_number<double>(regions[1]).value_or(1);
 }
 
+// One side of the mirror that pvmove has created.
+class MoveSide {
+ public:
+  static constexpr std::size_t kLargestRead = 1U << 20U;
+  static constexpr std::size_t kBlock = 4096;
+
+  // `range` is an operand of pvmove, and `code` is that of the errors of its disk.
+  MoveSide(const std::string& range, const std::string& first_sector, Code code)
+      : disk_(range.substr(0, range.rfind(':'))),
+        fd_(::open(disk_.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC)),
+        start_(parse_number<std::uint64_t>(first_sector).value_or(0) * kMoveSector),
+        code_(code) {}
+
+  Status flush() const { return ::fsync(fd_.get()) == 0 ? Status{} : failed(); }
+
+  // The result is valid until the next call.
+  Result<std::string_view> read(std::uint64_t offset, std::size_t count) {
+    if (std::cmp_not_equal(
+            ::pread(fd_.get(), buffer_->data(), count, static_cast<off_t>(start_ + offset)), count))
+      return failed();
+    return std::string_view{buffer_->data(), count};
+  }
+
+ private:
+  struct alignas(kBlock) Buffer : std::array<char, kLargestRead> {};
+
+  [[nodiscard]] Failure failed() const { return fail(code_, "{} has IO errors", disk_); }
+
+  std::string disk_;
+  UniqueFd fd_;
+  std::uint64_t start_;
+  Code code_;
+  std::unique_ptr<Buffer> buffer_ = std::make_unique<Buffer>();
+};
+
+// Writes are in flight, so each block needs to be equal only once.
+Status compare_sides(MoveSide& source, MoveSide& copy, std::uint64_t offset, std::uint64_t end) {
+  constexpr int kMostReads = 1000;
+  for (int reads = 0; offset < end;) {
+    const auto count =
+        std::min<std::size_t>(end - offset, reads == 0 ? MoveSide::kLargestRead : MoveSide::kBlock);
+    ASSIGN_OR_RETURN(const auto expected, source.read(offset, count));
+    ASSIGN_OR_RETURN(const auto found, copy.read(offset, count));
+    std::size_t equal = 0;
+    while (equal < count &&
+           expected.substr(equal, MoveSide::kBlock) == found.substr(equal, MoveSide::kBlock))
+      equal += MoveSide::kBlock;
+    offset += equal;
+    reads = equal >= count ? 0 : reads + 1;
+    if (reads == kMostReads)
+      return fail(Code::kAborted,
+                  "the copy differs from its source: if that recurs, check both disks");
+  }
+  return {};
+}
+
+// Flushes the copy, which neither the kernel nor LVM does, and compares what follows `clean_share`.
+Status check_copy(const std::string& volume_group, const std::string& source,
+                  const std::string& destination, double clean_share) {
+  ASSIGN_OR_RETURN(auto control, devmapper::DmControl::open());
+  ASSIGN_OR_RETURN(const auto number,
+                   control.number_of(model::dm_device_name(volume_group, "pvmove0")));
+  // "core 1 REGION_SECTORS 2 SOURCE SECTOR DESTINATION SECTOR".
+  const auto words = split(number ? control.table(*number).value_or("") : "", ' ');
+  const auto sectors = parse_number<std::uint64_t>(
+      first_line(fmt::format("/sys/block/dm-{}/size", minor(number.value_or(0)))));
+  if (words.size() < 8 || !sectors)
+    return fail(Code::kAborted, "the move was ended by another process");
+  MoveSide from{source, words[5], Code::kFailedPrecondition};
+  MoveSide to{destination, words[7], Code::kUnavailable};
+  RETURN_IF_ERROR(to.flush());
+  const std::uint64_t end = *sectors * kMoveSector;
+  const auto clean = static_cast<std::uint64_t>(clean_share * static_cast<double>(end));
+  return compare_sides(from, to, clean - (clean % MoveSide::kBlock), end);
+}
+
 Status complete_move(GroupReader& reader, const std::string& volume_group,
-                     const std::string& destination) {
-  for (int shown = -1;; std::this_thread::sleep_for(kMoveInterval)) {
+                     const std::string& source, const std::string& destination) {
+  // The kernel copies in ascending order, and forgets all errors at the end (reset_ms_flags() in
+  // dm-raid1.c). So a part is known to be clean only if a later status is still incomplete.
+  double clean = 0;
+  for (double last = 0;; std::this_thread::sleep_for(kMoveInterval)) {
     ASSIGN_OR_RETURN(const double share, read_progress(volume_group));
     if (share >= 1) break;
-    if (const int percent = static_cast<int>(share * 100); std::exchange(shown, percent) != percent)
+    clean = std::exchange(last, share);
+    if (const int percent = static_cast<int>(share * 100); percent != static_cast<int>(clean * 100))
       static_cast<void>(write_all(STDOUT_FILENO, fmt::format("{}\n", percent), "progress"));
   }
-  // Neither the kernel nor LVM flushes the copy.
-  const std::string disk = destination.substr(0, destination.rfind(':'));
-  const UniqueFd fd{::open(disk.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (!fd || ::fsync(fd.get()) != 0) return fail_errno(errno, "flush " + disk);
+  RETURN_IF_ERROR(check_copy(volume_group, source, destination, clean));
   failpoint("pvmove.copied");
   LockedGroup locked{reader};
   RETURN_IF_ERROR(locked.lock());
@@ -242,7 +323,7 @@ Status move_range(const std::vector<std::string>& words) {
       return fail(Code::kUnavailable, "another pvmove runs in the volume group: wait for its end");
     RETURN_IF_ERROR(locked.begin(words[3], words[4]));
   }
-  Status moved = complete_move(reader, words[1], words[4]);
+  Status moved = complete_move(reader, words[1], words[3], words[4]);
   if (!moved) RETURN_IF_ERROR(abort_moves(reader, erases));
   return moved;
 }

@@ -1,8 +1,7 @@
 // Moves one range of extents with pvmove(8), and closes two gaps of that command [P-DISK-3]:
-// - It reports success after read and write errors. Only the kernel's status shows them.
+// - It reports success after read and write errors. The kernel shows them only during the copy.
 // - At its start and at its end it holds LVM's lock, and waits for the I/O of the volumes. In a
-// full
-//   thin pool, that I/O waits for an extension, which needs the lock.
+//   full thin pool, that I/O waits for an extension, which needs the lock.
 #pragma once
 
 #include <span>
