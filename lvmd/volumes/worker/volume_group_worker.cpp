@@ -63,6 +63,15 @@ std::string_view source_of(const Request& /*request*/) {
   return {};
 }
 
+// A removal or another expansion supersedes an incomplete expansion.
+template <typename Request>
+bool supersedes_expansion(IntentLog& intents, const Request& request) {
+  const auto& open = intents.open_intents();
+  const auto earlier = open.find(request.name);
+  return (std::is_same_v<Request, RemoveRequest> || std::is_same_v<Request, ResizeRequest>) &&
+         earlier != open.end() && earlier->second && earlier->second->kind == Intent::Kind::kResize;
+}
+
 std::string_view pool_of(const model::ClassCatalog& catalog, std::string_view name) {
   for (const model::DeviceClass& device_class : catalog.device_classes)
     if (device_class.name == name && device_class.thin_pool) return device_class.thin_pool->name;
@@ -217,12 +226,7 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
   }
   if (auto permitted = check_caller(caller, *state.group, request.name, source); !permitted)
     return failed(permitted.error(), std::move(state));
-  // A removal or another expansion supersedes an incomplete expansion.
-  const auto& open = intents_.open_intents();
-  const auto earlier = open.find(request.name);
-  const bool supersedes =
-      (std::is_same_v<Request, RemoveRequest> || std::is_same_v<Request, ResizeRequest>) &&
-      earlier != open.end() && earlier->second && earlier->second->kind == Intent::Kind::kResize;
+  const bool supersedes = supersedes_expansion(intents_, request);
   for (const std::string_view volume :
        {supersedes ? std::string_view{} : request.name, source_of(request),
         pool_of(catalog_, request.device_class)})
@@ -245,8 +249,8 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
     static_cast<void>(erasures_.reclaim_and_schedule(state));
   if (!done) {
     flushes_.forget(source);
-    return fail_or_postpone(blame_disks(done.error(), disks, state), request.device_class,
-                            std::move(state));
+    Error error = blame_disks(done.error(), disks, state);
+    return fail_or_postpone(std::move(error), request.device_class, std::move(state));
   }
   if (supersedes) recover();
   return succeeded(request.name, std::move(state));
