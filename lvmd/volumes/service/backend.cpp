@@ -48,7 +48,7 @@ std::string recovery_inputs(const model::VolumeGroup& group) {
   std::string summary = group.name;
   for (const model::PhysicalVolume& pv : group.physical_volumes) summary += " " + pv.device;
   for (const model::LogicalVolume& lv : group.logical_volumes)
-    if (lv.disk_access == model::DiskAccess::kStale || lv.activation_failed) summary += lv.id;
+    if (lv.disk_access >= model::DiskAccess::kStale || lv.activation_failed) summary += lv.id;
   return summary;
 }
 

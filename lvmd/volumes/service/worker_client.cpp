@@ -290,7 +290,7 @@ void WorkerClient::recover() {
   internal::WorkerRequest request;
   request.mutable_recover();
   const std::lock_guard lock{mutex_};
-  if (!attached_ || running() != nullptr) return;
+  if (!attached_) return;
   // If the worker has exited, its replacement recovers at startup.
   static_cast<void>(channel_.send(request));
 }

@@ -76,8 +76,8 @@ class WorkerClient {
   // continues the changes that it has already received. The other changes are dropped.
   void fail_calls_if_disk_hangs();
 
-  // Asks the worker to finish interrupted changes, because the VG has become usable. Does nothing
-  // if a change is queued, because the worker then recovers on its own.
+  // Asks the worker to finish interrupted changes and to reconnect volumes, because the disks of
+  // the VG have changed. It does so after its current request.
   void recover();
 
   // Queues the change and calls `done` exactly once, after the ReadModel has the new state
