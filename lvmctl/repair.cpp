@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/parse_number.hpp"
+#include "lib/base/state_directory.hpp"
 #include "lvmctl/features.hpp"
 #include "lvmctl/mirrors.hpp"
 #include "lvmctl/terminal.hpp"
@@ -58,6 +59,7 @@ class PoolRepair {
       note(fmt::format("The kernel reports no damage of {}. --force checks it anyway.", path_));
     }
     if (group.volumes.at(pool_ + "_tdata").has_copies() &&
+        std::ranges::none_of(group.pvs, &LvmPv::is_missing) &&
         (checks || !group.volumes.at(pool_ + "_tmeta").has_copies()))
       steps.push_back({"Mirror the metadata, if it is new",
                        [this] { return add_leg(volume_group_, view_, pool_ + "_tmeta"); }});
@@ -82,7 +84,9 @@ class PoolRepair {
   Status change(const std::string& activation, const std::string& operand) const {
     LvmView view = view_;
     view.settings += kThinCheck;
-    return run_lvm(view, {"lvchange", "--yes", "--activate=" + activation, operand});
+    // The plan has checked that at most a leg is missing.
+    return run_lvm(view, {"lvchange", "--yes", "--activate=" + activation,
+                          "--activationmode=partial", operand});
   }
 
   [[nodiscard]] std::string volumes() const {
@@ -95,27 +99,54 @@ class PoolRepair {
     return change("n", path_);
   }
 
+  // Returns the settings for each attempt of `lvconvert --repair`, the most exact one first.
+  Result<std::vector<std::string>> repair_methods() const {
+    ASSIGN_OR_RETURN(const auto pool,
+                     lvm_report(view_, {"lvs", path_}, "transaction_id,chunk_size"));
+    ASSIGN_OR_RETURN(const auto rows, lvm_report(view_, {"lvs", volumes()}, "thin_id"));
+    const std::uint64_t chunk = parse_number<std::uint64_t>(pool.at(0)[1]).value_or(1);
+    const std::uint64_t chunks = view_.group.volumes.at(pool_).size_bytes / chunk;
+    std::string ids;
+    for (const auto& row : rows) ids += " " + row[0];
+    // The others need no superblock. LVM appends "-i OLD -o NEW" to the options.
+    return std::vector<std::string>{
+        "",
+        fmt::format(
+            R"(global{{thin_repair_executable="/bin/sh" thin_repair_options=["-c",)"
+            R"("{0}/lvmd-inspect thin-metadata $2 {1} {2} {3}{4} >{5}/thin.xml && )"
+            R"(thin_restore -q -i {5}/thin.xml -o $4; code=$?; rm {5}/thin.xml; exit $code","sh"]}})",
+            LVMD_LIBEXECDIR, pool[0][0], chunk / 512, chunks, ids, kStateDirectory),
+        fmt::format(R"(global{{thin_repair_options=["--transaction-id={}",)"
+                    R"("--data-block-size={}","--nr-data-blocks={}"]}})",
+                    pool[0][0], chunk / 512, chunks)};
+  }
+
+  Status replace_metadata() const {
+    ASSIGN_OR_RETURN(const auto methods, repair_methods());
+    Status repaired;
+    for (const std::string& settings : methods) {
+      LvmView view = view_;
+      view.settings += settings;
+      repaired = run_lvm(view, {"lvconvert", "--yes", "--repair", path_});
+      // Only the failure of the tool itself justifies another attempt, or the advice below.
+      if (repaired || !repaired.error().message.contains("Repair of thin metadata"))
+        return repaired;
+    }
+    return fail(Code::kFailedPrecondition,
+                "the metadata cannot be repaired, and is unchanged. A newer thin_repair may save "
+                "some volumes. To give up all volumes of the "
+                "pool, run `lvremove -ff {}` and `lvmctl setup`, and restore their backups ({})",
+                path_, repaired.error().message);
+  }
+
   Status check_and_repair() {
     const Status checked = change("y", path_);
     // Only damage justifies a repair.
     if (checked || !checked.error().message.contains("Check of pool")) return checked;
-    if (!run_lvm(view_, {"lvconvert", "--yes", "--repair", path_})) {
-      // Without a superblock, thin_repair needs its values from LVM's metadata.
-      ASSIGN_OR_RETURN(const auto rows,
-                       lvm_report(view_, {"lvs", path_}, "transaction_id,chunk_size"));
-      const std::uint64_t chunk = parse_number<std::uint64_t>(rows.at(0)[1]).value_or(1);
-      LvmView view = view_;
-      view.settings += fmt::format(
-          R"(global{{thin_repair_options=["--transaction-id={}","--data-block-size={}","--nr-data-blocks={}"]}})",
-          rows[0][0], chunk / 512, view_.group.volumes.at(pool_).size_bytes / chunk);
-      if (const Status repaired = run_lvm(view, {"lvconvert", "--yes", "--repair", path_});
-          !repaired)
-        return fail(
-            Code::kFailedPrecondition,
-            "the metadata cannot be repaired, and is unchanged. To give up all volumes of the "
-            "pool, run `lvremove -ff {}` and `lvmctl setup`, and restore their backups ({})",
-            path_, repaired.error().message);
-    }
+    for (const auto& [name, lv] : view_.group.volumes)
+      if (name.ends_with("_pmspare") && lv.is_lost)
+        RETURN_IF_ERROR(run_lvm(view_, {"lvremove", "--yes", volume_group_ + "/" + name}));
+    RETURN_IF_ERROR(replace_metadata());
     const LvmGroup before = view_.group;
     ASSIGN_OR_RETURN(view_, read_again(volume_group_, view_));
     for (const auto& [name, lv] : view_.group.volumes)
@@ -142,18 +173,18 @@ class PoolRepair {
   LvmView view_;
 };
 
-Status run_fsck(const Volume& volume, const std::string& passphrase, bool may_discard) {
+Status run_fsck(const Volume& volume, const std::string& passphrase, const char* mode) {
   const v1::VolumeStatus& status = volume.status;
   // Standard output has only the result of lvmctl.
   const UniqueFd errors{::dup(STDERR_FILENO)};
-  ASSIGN_OR_RETURN(auto process,
-                   start_helper("lvmd-mounter",
-                                {.arguments = {kFsckName, volume.volume_group, volume.name(),
-                                               std::to_string(status.dev_major()),
-                                               std::to_string(status.dev_minor()), status.fs_type(),
-                                               may_discard ? "discard" : "keep"},
-                                 .input = ProcessSpec::kPipe,
-                                 .output = errors.get()}));
+  ASSIGN_OR_RETURN(
+      auto process,
+      start_helper("lvmd-mounter",
+                   {.arguments = {kFsckName, volume.volume_group, volume.name(),
+                                  std::to_string(status.dev_major()),
+                                  std::to_string(status.dev_minor()), status.fs_type(), mode},
+                    .input = ProcessSpec::kPipe,
+                    .output = errors.get()}));
   RETURN_IF_ERROR(write_all(process.input.get(), passphrase, "the passphrase"));
   process.input.reset();
   ASSIGN_OR_RETURN(const auto ended, process.wait());
@@ -184,16 +215,24 @@ std::optional<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, co
                                   const LvmView& view) {
   // udev does not scan a volume that has a UUID as its name.
   const std::string name = new_uuid();
-  std::string description = fmt::format(
+  const std::string description = fmt::format(
       "Keep the present state in the snapshot {0}. After you have checked the data, run `lvmctl "
       "remove --force {0}`",
       name);
   const LvmVolume& lv = view.group.volumes.at(volume.name());
+  if (std::ranges::any_of(view.group.pvs, &LvmPv::is_missing)) return std::nullopt;
+  std::vector<std::string> command{
+      "lvcreate", "--snapshot", "--permission=r", "--setactivationskip=n", "--addtag", kRepairTag,
+      "--name",   name,         volume.path()};
+  const auto create = [&view](const std::vector<std::string>& words) {
+    return [&view, words] { return run_lvm(view, words); };
+  };
   if (!lv.pool.empty()) {
+    // lvmd counts a snapshot with its full size, but this one needs little space in the pool.
     if (find_class(node, volume.status.device_class())
             .value_or(v1::DeviceClassStatus{})
             .available_bytes() < lv.size_bytes)
-      return std::nullopt;
+      return Step{description, create(command)};
     return Step{description, [&daemon, &volume, name] {
                   return copy(daemon, volume, name, "ro", 0, kRepairTag);
                 }};
@@ -201,14 +240,10 @@ std::optional<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, co
   // A repair rewrites only metadata.
   const std::uint64_t bytes =
       std::max(lv.size_bytes / 32, std::min<std::uint64_t>(lv.size_bytes, 1U << 30U));
-  if (2 * bytes > view.group.free_bytes || std::ranges::any_of(view.group.pvs, &LvmPv::is_missing))
-    return std::nullopt;
+  if (2 * bytes > view.group.free_bytes) return std::nullopt;
+  command.push_back(fmt::format("--size={}b", bytes));
   return Step{description + "; until then, the volume is slower, and cannot be expanded or removed",
-              [&volume, &view, name, bytes] {
-                return run_lvm(view,
-                               {"lvcreate", "--snapshot", "--permission=r", "--addtag", kRepairTag,
-                                fmt::format("--size={}b", bytes), "--name", name, volume.path()});
-              }};
+              create(command)};
 }
 
 Status repair_file_system(const Options& options) {
@@ -224,6 +259,7 @@ Status repair_file_system(const Options& options) {
                                                  "Passphrase of " + volume.name(), false));
     if (passphrase.empty())
       return fail(Code::kInvalidArgument, "--key-file {} is empty", options.key_file);
+    RETURN_IF_ERROR(run_fsck(volume, passphrase, "unlock"));
   }
   std::vector<Step> steps;
   if (auto snapshot = plan_snapshot(daemon, node, volume, view))
@@ -233,7 +269,7 @@ Status repair_file_system(const Options& options) {
       {fmt::format(
            "Repair the file system of {}, which can remove damaged files{}", volume.path(),
            steps.empty() ? ". There is no space for a snapshot, so this cannot be undone" : ""),
-       [&] { return run_fsck(volume, passphrase, may_discard); }});
+       [&] { return run_fsck(volume, passphrase, may_discard ? "discard" : "keep"); }});
   return ctl::apply(options, steps);
 }
 

@@ -4,8 +4,11 @@
 //   lvmd-inspect exposed                prints as JSON what LVM reads without lvmd's filter
 //   lvmd-inspect users MAJOR MINOR      prints what uses a block device
 //   lvmd-inspect query ARGUMENT...      runs an LVM command that changes nothing
+//   lvmd-inspect thin-metadata DEVICE TRANSACTION CHUNK_SECTORS CHUNKS THIN_ID...
+//                                       prints the mappings of a pool that lacks its superblock
 //
 // lvmctl/lvm.hpp describes the fields. After a failure, the JSON has only the field "error".
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <sys/stat.h>
@@ -13,6 +16,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <iostream>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <span>
@@ -23,6 +27,7 @@
 #include "lib/base/split.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
+#include "lvmd/lvm/metadata/thin_metadata.hpp"
 #include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/lvm/state/vg_discovery.hpp"
@@ -96,6 +101,7 @@ Json describe_volume(const model::VolumeGroup& group, const model::LogicalVolume
 
 Json describe_pv(const model::VolumeGroup& group, const model::PhysicalVolume& pv) {
   std::vector<std::string> others;
+  others.reserve(group.physical_volumes.size());
   for (const model::PhysicalVolume& other : group.physical_volumes)
     others.push_back(other.missing || &other == &pv ? kStandInPrefix + other.id : other.device);
   return {{"id", pv.id},
@@ -186,8 +192,27 @@ int print_users(const std::string& major_text, const std::string& minor_text) {
   return 0;
 }
 
+int print_thin_metadata(const std::string& device, std::span<const std::string> words) {
+  std::vector<std::uint64_t> numbers;
+  numbers.reserve(words.size());
+  for (const std::string& word : words)
+    numbers.push_back(parse_number<std::uint64_t>(word).value_or(0));
+  const UniqueFd fd{::open(device.c_str(), O_RDONLY | O_CLOEXEC)};
+  const Status printed =
+      metadata::recover_thin_metadata(fd.get(),
+                                      {.transaction_id = numbers.at(0),
+                                       .chunk_sectors = numbers.at(1),
+                                       .chunks = numbers.at(2),
+                                       .thin_ids = {numbers.begin() + 3, numbers.end()}},
+                                      std::cout);
+  if (!printed) fmt::print(stderr, "{}\n", printed.error().message);
+  return printed ? 0 : 1;
+}
+
 int run(const std::vector<std::string>& words) {
   const std::string verb = words.empty() ? "" : words.front();
+  if (verb == "thin-metadata" && words.size() >= 5)
+    return print_thin_metadata(words[1], std::span{words}.subspan(2));
   if (verb == "users" && words.size() == 3) return print_users(words[1], words[2]);
   if (verb != "exposed" && (words.size() < 2 || (verb != "group" && verb != "query"))) {
     fmt::print(stderr, "lvmd-inspect is started by lvmctl. See lvmctl(8).\n");

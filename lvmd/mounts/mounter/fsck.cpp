@@ -55,7 +55,8 @@ Status repair_volume(const std::vector<std::string>& words) {
   device.set_encrypted(!passphrase.empty());
   const Unthrottled unthrottled{model::VolumeName{words[1], words[2]}};
   if (device.encrypted()) RETURN_IF_ERROR(unlock(device, passphrase, /*may_format=*/false));
-  const Status repaired = repair_open(device, words[6] == "discard");
+  const Status repaired =
+      words[6] == "unlock" ? Status{} : repair_open(device, words[6] == "discard");
   const Status closed = close_mapping(words[1], words[2]);
   return repaired ? closed : repaired;
 }

@@ -1,0 +1,231 @@
+// The format is that of dm-btree-internal.h and dm-thin-metadata.c in Linux.
+#include "lvmd/lvm/metadata/thin_metadata.hpp"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "lib/base/files.hpp"
+
+namespace lvmd::metadata {
+namespace {
+
+constexpr std::size_t kNodeBytes = 4096;
+constexpr std::size_t kNodeHeaderBytes = 32;
+// The sizes of values. The details of a volume begin with the number of its chunks.
+constexpr std::size_t kWordBytes = 8;
+constexpr std::size_t kDetailsBytes = 24;
+// A mapping has the chunk in its upper bits, and the number of earlier snapshots in these.
+constexpr unsigned kTimeBits = 24;
+constexpr std::uint64_t kTimeMask = (1U << kTimeBits) - 1;
+constexpr int kDeepestTree = 8;
+
+std::uint32_t node_checksum(std::string_view bytes) {
+  static constexpr auto kCrc32c = [] {
+    std::array<std::uint32_t, 256> table{};
+    for (std::uint32_t i = 0; i < table.size(); ++i) {
+      table[i] = i;
+      for (int bit = 0; bit < 8; ++bit)
+        table[i] = (table[i] >> 1U) ^ ((table[i] & 1U) * 0x82f63b78U);
+    }
+    return table;
+  }();
+  std::uint32_t sum = ~0U;
+  for (const char c : bytes)
+    sum = kCrc32c[(sum ^ static_cast<unsigned char>(c)) & 0xffU] ^ (sum >> 8U);
+  return sum ^ 121107U;
+}
+
+struct BtreeNode {
+  bool is_leaf = false;
+  // Each key, with the first word of its value.
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> entries;
+};
+
+// Orders commits by their likely age.
+struct Recency {
+  std::uint64_t time = 0;
+  std::uint64_t chunks_of_time = 0;
+  std::uint64_t chunks = 0;
+
+  void add(const Recency& other) {
+    if (other.time > time) chunks_of_time = 0;
+    time = std::max(time, other.time);
+    if (other.time == time) chunks_of_time += other.chunks_of_time;
+    chunks += other.chunks;
+  }
+  friend auto operator<=>(const Recency&, const Recency&) = default;
+};
+
+class ThinTrees {
+ public:
+  using Visitor = std::function<bool(std::uint64_t key, std::uint64_t value)>;
+
+  ThinTrees(int fd, const ThinPoolFacts& pool) : fd_(fd), pool_(pool) {}
+
+  // Returns false if the tree is damaged, or as soon as `visit` does.
+  [[nodiscard]] bool walk(std::uint64_t block, std::size_t value_bytes, const Visitor& visit,
+                          int depth = 0) const {
+    const auto node = read(block, value_bytes);
+    return node && depth < kDeepestTree &&
+           std::ranges::all_of(
+               node->entries,
+               [&](const auto& entry) {
+                 return node->is_leaf ? visit(entry.first, entry.second)
+                                      : walk(entry.second, value_bytes, visit, depth + 1);
+               });
+  }
+
+  // Returns the values of a tree whose keys are the pool's thin ids, and nothing for another tree.
+  [[nodiscard]] std::vector<std::uint64_t> of_volumes(std::uint64_t root,
+                                                      std::size_t value_bytes) const {
+    std::vector<std::uint64_t> values;
+    auto next = pool_.thin_ids.begin();
+    const bool is_intact = walk(root, value_bytes, [&](std::uint64_t id, std::uint64_t value) {
+      values.push_back(value);
+      return next != pool_.thin_ids.end() && *next++ == id;
+    });
+    if (!is_intact || next != pool_.thin_ids.end()) values.clear();
+    return values;
+  }
+
+  struct Mappings {
+    Recency recency;
+    std::uint64_t first = 0;
+    std::uint64_t end = 0;
+  };
+
+  // Summarizes the mappings of one volume. Commits share most nodes, so each is read once.
+  std::optional<Mappings> summarize(std::uint64_t block, int depth = 0) {
+    if (depth == kDeepestTree) return std::nullopt;
+    const auto [known, is_new] = summaries_.try_emplace(block);
+    const auto node = is_new ? read(block, kWordBytes) : std::nullopt;
+    if (!node) return known->second;
+    Mappings all;
+    for (const auto& [key, value] : node->entries) {
+      if (node->is_leaf && (value >> kTimeBits) >= pool_.chunks) return std::nullopt;
+      const auto part = node->is_leaf ? Mappings{{value & kTimeMask, 1, 1}, key, key + 1}
+                                      : summarize(value, depth + 1);
+      if (!part || part->first < std::max(key, all.end)) return std::nullopt;
+      if (all.end == 0) all.first = part->first;
+      all.end = part->end;
+      all.recency.add(part->recency);
+    }
+    return known->second = all;
+  }
+
+ private:
+  [[nodiscard]] std::optional<BtreeNode> read(std::uint64_t block,
+                                              std::size_t leaf_value_bytes) const {
+    const std::string bytes = read_at(fd_, block * kNodeBytes, kNodeBytes, "").value_or("");
+    const auto number = [&bytes](std::size_t at, std::size_t size) {
+      std::uint64_t value = 0;
+      while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>(bytes[at + size]);
+      return value;
+    };
+    if (bytes.size() != kNodeBytes || number(8, 8) != block) return std::nullopt;
+    BtreeNode node{.is_leaf = number(4, 4) == 2, .entries = {}};
+    const std::uint64_t count = number(16, 4);
+    const std::uint64_t capacity = number(20, 4);
+    const std::size_t value_bytes = node.is_leaf ? leaf_value_bytes : kWordBytes;
+    const std::uint64_t values = kNodeHeaderBytes + (capacity * kWordBytes);
+    if (number(24, 4) != value_bytes || count > capacity ||
+        values + (capacity * value_bytes) > kNodeBytes ||
+        number(0, 4) != node_checksum(std::string_view{bytes}.substr(4)))
+      return std::nullopt;
+    for (std::size_t i = 0; i < count; ++i)
+      node.entries.emplace_back(number(kNodeHeaderBytes + (i * kWordBytes), kWordBytes),
+                                number(values + (i * value_bytes), kWordBytes));
+    return node;
+  }
+
+  int fd_;
+  const ThinPoolFacts& pool_;
+  std::map<std::uint64_t, std::optional<Mappings>> summaries_;
+};
+
+// Returns the root of the mappings of each volume. A commit also has a tree of details, whose
+// numbers of chunks must agree.
+std::vector<std::uint64_t> newest_commit(ThinTrees& trees, std::uint64_t blocks, Recency& newest) {
+  std::set<std::vector<std::uint64_t>> details;
+  for (std::uint64_t block = 1; block < blocks; ++block)
+    details.insert(trees.of_volumes(block, kDetailsBytes));
+  details.erase(std::vector<std::uint64_t>{});
+  std::vector<std::uint64_t> best;
+  for (std::uint64_t block = 1; block < blocks; ++block) {
+    const auto roots = trees.of_volumes(block, kWordBytes);
+    std::vector<std::uint64_t> counts;
+    Recency recency;
+    for (const std::uint64_t root : roots)
+      if (const auto mappings = trees.summarize(root)) {
+        counts.push_back(mappings->recency.chunks);
+        recency.add(mappings->recency);
+      }
+    if (!details.contains(counts) || recency < newest) continue;
+    newest = recency;
+    best = roots;
+  }
+  return best;
+}
+
+bool write_mappings(const ThinTrees& trees, std::uint64_t root, std::ostream& xml) {
+  std::uint64_t first = 0;
+  std::uint64_t mapping = 0;
+  std::uint64_t length = 0;
+  const auto end_range = [&] {
+    if (length != 0)
+      xml << fmt::format(
+                 R"(<range_mapping origin_begin="{}" data_begin="{}" length="{}" time="{}"/>)",
+                 first, mapping >> kTimeBits, std::exchange(length, 0), mapping & kTimeMask)
+          << '\n';
+  };
+  const bool is_intact = trees.walk(root, kWordBytes, [&](std::uint64_t key, std::uint64_t value) {
+    if (key != first + length || value != mapping + (length << kTimeBits)) {
+      end_range();
+      first = key;
+      mapping = value;
+    }
+    ++length;
+    return true;
+  });
+  end_range();
+  return is_intact;
+}
+
+}  // namespace
+
+Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml) {
+  const off_t size = ::lseek(fd, 0, SEEK_END);
+  if (size < 0) return fail_errno(errno, "the metadata device");
+  ThinTrees trees{fd, pool};
+  Recency newest;
+  const auto roots = newest_commit(trees, static_cast<std::uint64_t>(size) / kNodeBytes, newest);
+  if (roots.size() != pool.thin_ids.size())
+    return fail(Code::kNotFound, "the metadata has no intact commit with the volumes of the pool");
+  // As after a snapshot of each volume, the kernel takes all chunks for shared. That is always
+  // safe.
+  const std::uint64_t time = newest.time + 1;
+  xml << fmt::format(
+      R"(<superblock uuid="" time="{}" transaction="{}" version="2" data_block_size="{}" nr_data_blocks="{}">)",
+      time, pool.transaction_id, pool.chunk_sectors, pool.chunks);
+  auto id = pool.thin_ids.begin();
+  for (const std::uint64_t root : roots) {
+    xml << fmt::format(
+        R"(<device dev_id="{}" mapped_blocks="{}" transaction="0" creation_time="0" snap_time="{}">)",
+        *id++, trees.summarize(root)->recency.chunks, time);
+    if (!write_mappings(trees, root, xml))
+      return fail(Code::kInternal, "cannot read the metadata again");
+    xml << "</device>\n";
+  }
+  if (!(xml << "</superblock>\n").flush())
+    return fail(Code::kInternal, "cannot write the mappings");
+  return {};
+}
+
+}  // namespace lvmd::metadata

@@ -1,0 +1,31 @@
+// Finds the mappings of a thin pool whose superblock is lost [P-DISK-7].
+//
+// The kernel never overwrites its B-trees in place, so the metadata has the roots of many commits,
+// and only the superblock names the last one. thin_repair guesses it, but does not know which
+// volumes exist. Its version 0.9 also skips each commit that has an empty volume, and crashes if
+// there are more than 16 commits.
+#pragma once
+
+#include <cstdint>
+#include <ostream>
+#include <set>
+
+#include "lib/base/result.hpp"
+
+namespace lvmd::metadata {
+
+// What LVM's own metadata says about the pool.
+struct ThinPoolFacts {
+  std::uint64_t transaction_id = 0;
+  std::uint64_t chunk_sectors = 0;
+  std::uint64_t chunks = 0;
+  std::set<std::uint64_t> thin_ids;
+};
+
+// Reads the metadata device `fd`, and writes the input of thin_restore(8). Of the intact commits
+// that have exactly the pool's volumes, it takes the one with the most chunks that were written
+// since the last snapshot. That is the last commit, unless chunks were discarded. Returns NotFound
+// if there is none.
+[[nodiscard]] Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml);
+
+}  // namespace lvmd::metadata
