@@ -47,8 +47,8 @@ Status check_other_leg(const LvmGroup& group, const Leg& leg) {
 Status rebuild_leg(Disk& disk, const Leg& leg, const std::vector<Segment>& targets) {
   const LvmGroup& group = disk.view.group;
   if (group.volumes.at(leg.volume).device == 0)
-    RETURN_IF_ERROR(run_lvm(
-        disk.view, {"lvchange", "--activate=y", "-K", disk.path_of(group.owner_of(leg.volume))}));
+    RETURN_IF_ERROR(run_lvm(disk.view, {"lvchange", "--activate=y", "--activationmode=partial",
+                                        "-K", disk.path_of(group.owner_of(leg.volume))}));
   // LVM refuses a mirror that is busy. The result only says that a leg has failed.
   static_cast<void>(
       wait_for_legs(disk.volume_group, disk.view, "waiting for " + leg.volume, leg.volume));
@@ -120,7 +120,10 @@ Status remove_lost_volumes(Disk& disk, const LvmGroup& confirmed) {
   for (const std::string& name : lost)
     if (std::ranges::count(lost, group.volumes.at(name).pool) == 0)
       command.push_back(disk.path_of(name));
-  return lost.empty() ? Status{} : run_lvm(disk.view, command);
+  // The origin of a lost snapshot may have a mirror, and then needs a new table.
+  LvmView view = disk.view;
+  view.settings += R"(activation{activation_mode="partial"})";
+  return lost.empty() ? Status{} : run_lvm(view, command);
 }
 
 Status forget_lost_group(Disk& disk) {

@@ -93,6 +93,24 @@ class Removal {
     return {};
   }
 
+  Status check_volume(const std::string& name, const LvmVolume& lv, const LvmPv& old) const {
+    if (lv.condition.reason == "CopiesDiffer" && lv.pool.empty() && !old.is_missing())
+      note(fmt::format("warning: the copies of {} differ, and {} may have the {}", name, old.name(),
+                       options_.force ? "only right one" : "wrong one: detach it first if so"));
+    if (lv.condition.reason == "DiskReconnected" ||
+        (lv.is_pool() && !lv.is_lost && lv.condition.state == "unusable"))
+      return fail(Code::kFailedPrecondition, "{} is unusable: {}", name, lv.condition.message);
+    // An interrupted replacement of a leg leaves its parts behind.
+    const bool is_ours =
+        lv.is_managed || name.ends_with("_extracted") || std::ranges::count(pools(), name) != 0;
+    if (lv.is_lost && (!is_ours || lv.type.contains("cache")) && !options_.force)
+      return fail(Code::kFailedPrecondition,
+                  "{} is on the missing disk, but {}: pass --force to remove it too",
+                  disk_.path_of(name),
+                  is_ours ? "`lvconvert --uncache` may save it" : "lvmd did not create it");
+    return {};
+  }
+
   Status check_member(const LvmPv& old) const {
     if (!old.paths.empty() && device_number(old.name()) == device_number(options_.new_disk))
       return fail(
@@ -112,24 +130,15 @@ class Removal {
           Code::kFailedPrecondition,
           "{0} is the only disk of volume group {1}: run `lvmctl disk replace {0} NEW_DISK`",
           old.name(), disk_.volume_group);
-    for (const auto& [name, lv] : group().volumes) {
-      if (!lv.is_visible) continue;
-      if (lv.condition.reason == "DiskReconnected" ||
-          (lv.is_pool() && !lv.is_lost && lv.condition.state == "unusable"))
-        return fail(Code::kFailedPrecondition, "{} is unusable: {}", name, lv.condition.message);
-      const bool is_ours = lv.is_managed || std::ranges::count(pools(), name) != 0;
-      if (lv.is_lost && (!is_ours || lv.type.contains("cache")) && !options_.force)
-        return fail(Code::kFailedPrecondition,
-                    "{} is on the missing disk, but {}: pass --force to remove it too",
-                    disk_.path_of(name),
-                    is_ours ? "`lvconvert --uncache` may save it" : "lvmd did not create it");
-    }
+    for (const auto& [name, lv] : group().volumes)
+      if (lv.is_visible) RETURN_IF_ERROR(check_volume(name, lv, old));
     return check_loss(group());
   }
 
   Status plan_member() {
     const LvmPv old = *disk_.pv();
     RETURN_IF_ERROR(check_member(old));
+    was_missing_ = old.is_missing();
     ASSIGN_OR_RETURN(const auto pvs, plan_new_disk());
     ASSIGN_OR_RETURN(auto segments, disk_.segments());
     for (const LvmPv& pv : pvs | std::views::drop(group().pvs.size()))
@@ -293,9 +302,17 @@ class Removal {
     return wait_for_legs(disk_.volume_group, disk_.view, "synchronizing");
   }
 
-  Status erase() {
+  // LVM takes a returned disk back as soon as it is empty, and lvmd may then allocate on it.
+  Status keep_empty() {
     RETURN_IF_ERROR(disk_.read());
     RETURN_IF_ERROR(remove_spare());
+    if (!was_missing_) return {};
+    ASSIGN_OR_RETURN(const auto old, read_pv());
+    return !old.is_missing() && old.is_allocatable ? move() : Status{};
+  }
+
+  Status erase() {
+    RETURN_IF_ERROR(keep_empty());
     // Until then, the old legs are the last resort.
     if (!staying_.empty() || rebuilds_) RETURN_IF_ERROR(wait());
     const Status erased = erase_disk(disk_);
@@ -310,8 +327,9 @@ class Removal {
   }
 
   Status reduce() {
-    ASSIGN_OR_RETURN(const auto old, read_pv());
-    RETURN_IF_ERROR(remove_spare());
+    RETURN_IF_ERROR(keep_empty());
+    if (disk_.pv() == nullptr) return {};
+    const LvmPv old = *disk_.pv();
     RETURN_IF_ERROR(run_lvm(disk_.view, {"vgreduce", disk_.volume_group,
                                          old.is_missing() ? "--removemissing" : old.device}));
     // The group no longer depends on the disk, which may accept no writes.
@@ -331,6 +349,7 @@ class Removal {
   std::set<std::string> staying_;
   std::set<std::string> dropped_;
   bool rebuilds_ = false;
+  bool was_missing_ = false;
 };
 
 }  // namespace

@@ -131,6 +131,15 @@ Result<Disk> find_attached_disk(const Options& options) {
   return disk;
 }
 
+Status refresh_mirror(const Disk& disk, const std::string& name) {
+  const LvmVolume& lv = disk.view.group.volumes.at(name);
+  if (lv.condition.state == "unusable") return {};
+  // LVM skips the refresh of a pool that is active only through its volumes.
+  if (lv.device == 0)
+    RETURN_IF_ERROR(run_lvm(disk.view, {"lvchange", "--activate=y", disk.path_of(name)}));
+  return run_lvm(disk.view, {"lvchange", "--refresh", disk.path_of(name)});
+}
+
 Status refresh_mirrors(Disk& disk) {
   // The first refresh may only replace the tables of the legs.
   for (int round = 0; round < 2; ++round) {
@@ -139,9 +148,7 @@ Status refresh_mirrors(Disk& disk) {
     for (const auto& [name, lv] : disk.view.group.volumes)
       if (lv.has_copies() && lv.device != 0 && lv.condition.reason == "LegFailed")
         owners.insert(disk.view.group.owner_of(name));
-    for (const std::string& name : owners)
-      if (disk.view.group.volumes.at(name).condition.state != "unusable")
-        RETURN_IF_ERROR(run_lvm(disk.view, {"lvchange", "--refresh", disk.path_of(name)}));
+    for (const std::string& name : owners) RETURN_IF_ERROR(refresh_mirror(disk, name));
   }
   return wait_for_legs(disk.volume_group, disk.view, "synchronizing");
 }
@@ -182,7 +189,8 @@ Result<std::vector<Segment>> Disk::segments() const {
 
 Result<Disk> find_disk(const HostConfig& config, const std::string& name) {
   // Another disk may have the former name of a missing one, and either that of a removed one.
-  enum Rank : std::uint8_t { kAttached, kMissing, kRemoved };
+  enum class Rank : std::uint8_t { kAttached, kMissing, kRemoved };
+  using enum Rank;
   std::map<Rank, std::vector<Disk>> found;
   Status readable;
   for (const auto& [group, pools] : config.volume_groups) {

@@ -38,11 +38,12 @@ Status check_disks_are_healthy(const LvmGroup& group) {
 // Returns the number of sectors that differ, which is 0 if the LV has been removed.
 Result<std::uint64_t> compare_legs(const std::string& volume_group, LvmView& view,
                                    const std::string& name, const std::string& action) {
+  const std::string path = volume_group + "/" + name;
+  const std::string activity = action + " " + name;
   for (;;) {
     RETURN_IF_ERROR(wait_for_legs(volume_group, view, "waiting for " + name, name));
-    const Status started =
-        run_lvm(view, {"lvchange", "--syncaction", action, volume_group + "/" + name});
-    if (started) RETURN_IF_ERROR(wait_for_legs(volume_group, view, action + " " + name, name));
+    const Status started = run_lvm(view, {"lvchange", "--syncaction", action, path});
+    if (started) RETURN_IF_ERROR(wait_for_legs(volume_group, view, activity, name));
     ASSIGN_OR_RETURN(const auto rows,
                      lvm_report(view, {"lvs", "--all", "--select=lv_name=" + name, volume_group},
                                 "raid_mismatch_count"));

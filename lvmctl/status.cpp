@@ -108,6 +108,9 @@ std::string health_text(const v1::NodeStatus& node) {
     else
       continue;
     std::string details = " " + group.message() + "\n";
+    for (const v1::ThinPoolStatus& pool : group.thin_pools())
+      if (!details.contains(pool.condition().message()))
+        details += fmt::format("  Thin pool {}: {}\n", pool.name(), pool.condition().message());
     for (const auto& [condition, names] : problems_of(group)) {
       const auto& [state, message] = condition;
       details += fmt::format("  These volumes are {}: {}\n", state, fmt::join(names, ", "));

@@ -19,7 +19,8 @@ std::string dm_uuid_of(dev_t device) {
 
 std::filesystem::path fault_record(Fault fault, const std::string& dm_uuid) {
   // In the order of the enum.
-  constexpr std::array kNames{"write-error", "shutdown", "errors", "damaged", "not-activated"};
+  constexpr std::array kNames{"write-error", "shutdown",      "errors",
+                              "damaged",     "not-activated", "header"};
   return fmt::format("/run/lvmd/{}.{}", kNames[static_cast<std::size_t>(fault)], dm_uuid);
 }
 

@@ -24,6 +24,8 @@ enum class Fault : std::uint8_t {
   kDamaged,
   // LVM could not activate the thin pool that has this LV as its metadata.
   kNotActivated,
+  // The LUKS header cannot be loaded.
+  kHeaderDamaged,
 };
 
 // Returns "" unless `device` is the number of a device-mapper device.

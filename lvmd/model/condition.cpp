@@ -6,6 +6,7 @@
 
 #include "lib/base/disks.hpp"
 #include "lib/base/reason.hpp"
+#include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/tags.hpp"
 
 namespace lvmd::model {
@@ -71,6 +72,11 @@ Condition condition_of_pool(const VolumeGroup& group, const LogicalVolume& pool)
                                 group.name, pool.name));
   const PoolHealth health = pool.pool_condition.value_or(PoolCondition{}).health();
   if (health == PoolHealth::kOk) return {};
+  if (health == PoolHealth::kOutOfDataSpace)
+    if (const Status grows = check_legs_can_grow(group, pool); !grows)
+      return degraded("ThinPoolDegraded",
+                      fmt::format("thin pool {}/{} is out of data space, and cannot grow while {}",
+                                  group.name, pool.name, grows.error().message));
   std::string message = describe_pool_problem(group.name + "/" + pool.name, *pool.pool_condition);
   if (health == PoolHealth::kFailed || health == PoolHealth::kError)
     return unusable("ThinPoolFailed", std::move(message));
@@ -102,18 +108,54 @@ Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) 
                                           : cause.message));
 }
 
+std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv) {
+  if (const LogicalVolume* const snapshot = lost_snapshot_of(group, lv))
+    return fmt::format(
+        "the volume is not active, because its snapshot is on a missing disk: attach that disk, or "
+        "run `lvmctl remove --force {}/{}`",
+        group.name, snapshot->name);
+  if (const LogicalVolume* const pool = group.find(lv.pool);
+      pool != nullptr && !pool->pool_condition && !lv.attr.ends_with('k'))
+    return fmt::format(
+        "the volume is not active, and neither is its thin pool: run `lvmctl repair {}/{}`",
+        group.name, pool->name);
+  return fmt::format("the volume is not active: activate it with `lvchange -ay -K {}{}/{}`",
+                     needs_partial_activation(lv) ? "--activationmode partial " : "", group.name,
+                     lv.name);
+}
+
 Condition condition_of_copies(const VolumeGroup& group, const LogicalVolume& lv) {
   if (group.tags.empty() || std::ranges::count(group.tags, std::string{kMismatchTag} + lv.id) == 0)
     return {};
   return degraded("CopiesDiffer",
                   "the last scrub has found differences between the copies of a mirror: check the "
-                  "disks and the data, and run `lvmctl scrub --repair`");
+                  "disks and the data. If one disk is at fault, detach it, replace it and scrub "
+                  "again; otherwise run `lvmctl scrub --repair`");
+}
+
+// A repair of the pool leaves this state if it is interrupted, or if a disk is missing.
+Condition condition_of_metadata(const VolumeGroup& group, const LogicalVolume& pool) {
+  const LogicalVolume* const data = group.find(pool.name + "_tdata");
+  const LogicalVolume* const metadata = group.find(pool.name + "_tmeta");
+  if (data == nullptr || metadata == nullptr || data->segment_type != "raid1" ||
+      metadata->segment_type != "linear")
+    return {};
+  return degraded("MetadataNotMirrored",
+                  fmt::format("the data of thin pool {0}/{1} is mirrored, but its metadata is not: "
+                              "run `lvmctl repair {0}/{1}`",
+                              group.name, pool.name));
 }
 
 Condition condition_of_content(const VolumeGroup& group, const LogicalVolume& lv,
                                const std::set<Fault>& faults) {
   if (faults.empty()) return {};
   const std::string repair = fmt::format("run `lvmctl repair {}/{}`", group.name, lv.name);
+  if (faults.contains(Fault::kHeaderDamaged))
+    return unusable(
+        "EncryptionHeaderDamaged",
+        fmt::format("the LUKS2 header is missing or damaged: restore a backup of the volume, or "
+                    "one of the header with `cryptsetup luksHeaderRestore {}`",
+                    lv.path));
   if (faults.contains(Fault::kDamaged))
     return unusable("FileSystemDamaged",
                     "the file system is damaged and does not mount: " + repair);
@@ -184,16 +226,14 @@ Condition condition_of(const VolumeGroup& group, const LogicalVolume& lv,
       found = worse(condition_of_pool(group, *pool), std::move(found));
   }
   if (pool != &lv && !lv.is_active())
-    found = worse(
-        std::move(found),
-        unusable(
-            kVolumeInactive,
-            pool != nullptr && !pool->pool_condition && !lv.attr.ends_with('k')
-                ? fmt::format("the volume is not active, and neither is its thin pool: run `lvmctl "
-                              "repair {}/{}`",
-                              group.name, pool->name)
-                : fmt::format("the volume is not active: activate it with `lvchange -ay -K {}/{}`",
-                              group.name, lv.name)));
+    found = worse(std::move(found), unusable(kVolumeInactive, describe_inactive(group, lv)));
+  if (lv.role == LvRole::kCowSnapshot && lv.attr.find_first_of("IS", 4) == 4)
+    found =
+        worse(std::move(found),
+              unusable("SnapshotInvalid", fmt::format("the snapshot has run out of space or had an "
+                                                      "IO error: run `lvmctl remove --force {}/{}`",
+                                                      group.name, lv.name)));
+  if (pool == &lv) found = worse(std::move(found), condition_of_metadata(group, lv));
   found = worse(std::move(found), condition_of_content(group, lv, faults));
   return worse(std::move(found), condition_of_copies(group, pool != nullptr ? *pool : lv));
 }
@@ -208,6 +248,12 @@ Status check_accessible(const VolumeGroup& group, const LogicalVolume& lv) {
                                           : reason::kPoolUnavailable);
   failure.error().code = Code::kFailedPrecondition;
   return std::move(failure).because(reason::kVolumeInactive);
+}
+
+Status check_legs_can_grow(const VolumeGroup& group, const LogicalVolume& lv) {
+  if (lv.disk_access != DiskAccess::kDegraded) return {};
+  return fail(Code::kUnavailable, "{}", condition_of_disks(group, lv).message)
+      .because(reason::kVolumeGroupUnavailable);
 }
 
 }  // namespace lvmd::model

@@ -44,4 +44,8 @@ inline constexpr std::string_view kVolumeInactive = "VolumeInactive";
 // FailedPrecondition if the volume is merely inactive, and otherwise Unavailable.
 [[nodiscard]] Status check_accessible(const VolumeGroup& group, const LogicalVolume& lv);
 
+// Returns Unavailable while a leg of this RAID volume or pool has failed. The kernel can forget the
+// writes to space that is added then, and would not copy them to the leg when it returns (ADR 56).
+[[nodiscard]] Status check_legs_can_grow(const VolumeGroup& group, const LogicalVolume& lv);
+
 }  // namespace lvmd::model

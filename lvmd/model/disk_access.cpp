@@ -151,6 +151,17 @@ void derive_disk_access(VolumeGroup& group) {
   for (std::size_t index = 0; index < group.logical_volumes.size(); ++index) visitor.visit(index);
 }
 
+bool needs_partial_activation(const LogicalVolume& lv) {
+  return lv.partial && lv.disk_access == DiskAccess::kDegraded;
+}
+
+const LogicalVolume* lost_snapshot_of(const VolumeGroup& group, const LogicalVolume& lv) {
+  if (letter_of(lv, kTypeLetter) != 'o') return nullptr;
+  for (const LogicalVolume& other : group.logical_volumes)
+    if (other.origin == lv.name && other.disk_access == DiskAccess::kMissing) return &other;
+  return nullptr;
+}
+
 std::vector<const LogicalVolume*> legs_of(const VolumeGroup& group, const LogicalVolume& lv) {
   std::vector<const LogicalVolume*> legs;
   for (const std::string& name : lv.needs)
@@ -188,10 +199,9 @@ std::vector<Allocation> allocate_expansion(const VolumeGroup& group, const Logic
     Allocation step{.extents = increase};
     std::vector<FreeRange*> chosen;
     for (std::size_t leg = 0; leg < legs.size(); ++leg) {
-      FreeRange* const range = choose_range(ranges, owners, leg, margin(leg));
-      if (range == nullptr) return steps;
-      step.extents.value = std::min(step.extents.value, range->count - margin(leg));
-      chosen.push_back(range);
+      chosen.push_back(choose_range(ranges, owners, leg, margin(leg)));
+      if (chosen.back() == nullptr) return steps;
+      step.extents.value = std::min(step.extents.value, chosen.back()->count - margin(leg));
     }
     for (std::size_t leg = 0; leg < legs.size(); ++leg) {
       FreeRange& range = *chosen[leg];

@@ -12,6 +12,15 @@ namespace lvmd::model {
 // which must describe only each LV's own segments, by those of the LVs in `needs`.
 void derive_disk_access(VolumeGroup& group);
 
+// True if only a leg below the LV is missing. LVM's default activation mode, `degraded`, accepts
+// that for a RAID volume, but not for a pool or a snapshot above one.
+[[nodiscard]] bool needs_partial_activation(const LogicalVolume& lv);
+
+// Returns a thick snapshot of the LV that is on a missing disk, or null. LVM cannot activate the LV
+// without it.
+[[nodiscard]] const LogicalVolume* lost_snapshot_of(const VolumeGroup& group,
+                                                    const LogicalVolume& lv);
+
 // The following functions need a group that this process has read.
 
 // Returns the images of a RAID volume or a mirror in the kernel's order, and nothing for other LVs.

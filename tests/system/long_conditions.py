@@ -72,7 +72,16 @@ def test_a_pool_fails_its_check_at_boot() -> None:
     """[P-COND-3, P-DISK-7]"""
     with disk_host(2, "--pool-size 64Mi") as host:
         claim = host.pod()
+        # The metadata has many commits, of which the largest has a volume that is gone.
+        host.ctl("create empty 8Mi --class thin")
+        host.ctl("create gone 32Mi --class thin")
+        host.shell("dd if=/dev/zero of=/dev/vg/gone bs=1M count=20 conv=fsync")
+        host.ctl("remove --yes gone")
+        host.ctl(f"snapshot {claim.name} copy")
+        host.shell(f"for n in $(seq 30); do yes $n | head -c 64K | dd of={claim.target}/$n conv=fsync; done")
         stop(claim)
+        content = f"cd /dev/vg && md5sum {claim.name} copy empty"
+        before = host.shell(content)
         table = host.shell("dmsetup table vg-pool0_tmeta").split()
         host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && dd if=/dev/urandom count=8 "
                    f"of=/dev/block/{table[3]} seek={table[4]} conv=fsync && sync")
@@ -87,6 +96,7 @@ def test_a_pool_fails_its_check_at_boot() -> None:
 
         host.change(command)
         host.await_health()
+        assert host.shell(content) == before
         start(claim)
         host.assert_works(claim)
         host.ctl("create more 8Mi --class thin")
@@ -159,6 +169,21 @@ def test_a_damaged_file_system_is_repaired(node: DiskHost, fs_type: str, device_
     node.assert_works(claim)
     node.refuses(f"repair {claim.name} --yes", FAILED, "in use", claim.target)
     node.ctl(f"remove --force --yes {snapshot}")
+
+
+def test_a_lost_header_is_a_condition(node: DiskHost) -> None:
+    """[P-COND-4, P-DISK-7]"""
+    claim = node.pod(encrypted=True)
+    stop(claim)
+    before = node.volumes()
+    node.ctl(f"repair {claim.name} --yes --key-file {CONFIG}", FAILED)
+    assert node.volumes() == before
+    node.shell(f"head -c 64K /dev/vg/{claim.name} >/run/header; head -c 64K /dev/zero >/dev/vg/{claim.name}")
+    assert not claim.stage().ok
+    assert "luksHeaderRestore" in node.ctl("status", FAILED).out
+    node.shell(f"cat /run/header >/dev/vg/{claim.name}")
+    start(claim)
+    node.ctl("status")
 
 
 def test_a_private_copy_of_the_mounts_does_not_keep_a_volume(node: DiskHost) -> None:

@@ -7,7 +7,7 @@ import pytest
 from tests import documents
 
 from .disk_host import DISKS, DiskHost, disk_host
-from .lvmctl_host import CONFIG, FAILED, GIB, MIB, MOUNTS, NOT_FOUND, UNAVAILABLE, USAGE
+from .lvmctl_host import CONFIG, FAILED, GIB, MIB, MOUNTS, NOT_FOUND, STOP, UNAVAILABLE, USAGE
 
 _MIRROR = "--mirror --pool-size 64Mi"
 
@@ -238,6 +238,67 @@ def test_a_leg_returns_and_a_host_starts_without_one() -> None:
         host.assert_mirrored()
         for claim in claims:
             host.assert_works(claim)
+
+
+def start_without(host: DiskHost, disk: str, meanwhile: str = "true") -> None:
+    """Like a boot at which the disk is absent."""
+    host.await_all_well()
+    host.ctl("unmount data")
+    host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && rm /run/lvmd/*.activated && {meanwhile}")
+    host.pull(disk)
+    host.shell("systemctl start lvmd")
+
+
+def test_a_disk_is_late_at_one_start_and_dead_at_the_next() -> None:
+    """[P-COND-2, P-DISK-1, P-DISK-6]"""
+    with disk_host(2, _MIRROR) as host:
+        host.fill("data")
+        host.ctl("create raw 48Mi --class thin")
+        start_without(host, DISKS[1])
+        host.until("test -e /dev/vg/raw && lvmctl mount data")
+        # The pool passes its threshold, and grows when the disk returns.
+        host.shell("yes tenant | head -c 48M >/run/data; dd if=/run/data of=/dev/vg/raw bs=1M oflag=direct")
+        checksum = host.shell(f"head -c 1M /dev/urandom | tee {MOUNTS}/data/file | md5sum; sync")
+        host.attach(DISKS[1])
+        host.assert_mirrored()
+        start_without(host, DISKS[0])
+        host.until("lvmctl mount data")
+        assert "LOST" not in host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
+        host.assert_mirrored()
+        assert_intact(host, "data", checksum)
+        host.shell("cmp /run/data /dev/vg/raw")
+
+
+def test_a_pool_is_damaged_while_a_leg_is_missing() -> None:
+    """[P-DISK-6, P-DISK-7]"""
+    with disk_host(2, _MIRROR) as host:
+        checksum = host.fill("data")
+        host.shell("dmsetup table | grep tmeta_rimage | cut -d' ' -f5,6 >/run/legs")
+        start_without(host, DISKS[0], "while read disk at; do dd if=/dev/urandom count=8 conv=fsync "
+                      "of=/dev/block/$disk seek=$at; done </run/legs")
+        host.await_status("metadata is damaged")
+        host.change("repair pool0")
+        assert "LOST" not in host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
+        host.change(host.advice("lvmctl repair"))
+        host.ctl("remove --force --yes vg/pool0_meta0")
+        host.assert_mirrored()
+        assert host.checksum("data") == checksum
+
+
+def test_a_thick_snapshot_does_not_take_its_mirrored_origin_with_it() -> None:
+    """[P-DISK-6]"""
+    with disk_host(2, "--mirror --pool-size 0") as host:
+        for name in ("data", "open"):
+            host.ctl(f"create {name} 8Mi")
+            host.shell(f"echo {name} >/dev/vg/{name}; lvcreate -s -l 1 -n {name}-copy vg/{name} /dev/vdb")
+        host.shell("lvchange -y -an vg/data; sleep 900 </dev/vg/open &>/dev/null &")
+        host.pull(DISKS[0])
+        host.shell("rm /run/lvmd/*.activated; systemctl restart lvmd")
+        host.change(host.advice("lvmctl remove"))
+        host.until("head -1 /dev/vg/data | grep data")
+        assert "open-copy" in host.change(f"disk replace {DISKS[0]} {DISKS[2]} --force")
+        host.await_all_well()
+        assert host.shell("head -qn 1 /dev/vg/data /dev/vg/open").split() == ["data", "open"]
 
 
 def test_a_scrub_finds_and_repairs_a_difference() -> None:

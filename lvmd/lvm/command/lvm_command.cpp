@@ -76,7 +76,13 @@ std::string LvmCommand::settings() const {
   if (!notifies_dbus_) settings += "global{notify_dbus=0}";
   if (frees_leaked_chunks_)
     settings += R"(global{thin_check_options=["-q","--clear-needs-check-flag"]})";
+  if (is_partial_) settings += R"(activation{activation_mode="partial"})";
   return settings + device_settings_;
+}
+
+LvmCommand& LvmCommand::in_partial_mode() {
+  is_partial_ = true;
+  return *this;
 }
 
 LvmCommand& LvmCommand::without_udev_sync() {

@@ -55,6 +55,9 @@ class LvmCommand {
   // takes these chunks for damage, and LVM does not activate the pool.
   LvmCommand& freeing_leaked_chunks();
 
+  // Lets LVM load tables in which the extents of missing PVs fail all I/O.
+  LvmCommand& in_partial_mode();
+
   // Leaves dmeventd's monitoring as it is. Only LvmProgram can do that for a single command.
   LvmCommand& without_dmeventd();
   [[nodiscard]] bool contacts_dmeventd() const { return contacts_dmeventd_; }
@@ -101,6 +104,7 @@ class LvmCommand {
   bool notifies_dbus_ = true;
   bool contacts_dmeventd_ = true;
   bool frees_leaked_chunks_ = false;
+  bool is_partial_ = false;
   bool is_flushed_by_caller_ = false;
   // The index of the first option that wiped_by_caller() added.
   std::optional<std::size_t> wipe_options_;

@@ -164,8 +164,11 @@ Status DeviceMapper::check_table(std::uint64_t number, const std::string& uuid,
   // LVM may have removed the device or replaced its table in the meantime.
   ASSIGN_OR_RETURN(const auto again, control_->dependencies(number));
   ASSIGN_OR_RETURN(const auto info, control_->info(number));
-  if (again == below && info && info->uuid == uuid && info->state.live_table)
-    (below.empty() ? devices.disconnected : devices.stale).insert(lv_id);
+  if (again != below || !info || info->uuid != uuid || !info->state.live_table) return {};
+  // LVM puts such a device in place of a disk that is absent at the activation, and may leave it
+  // behind.
+  const bool is_placeholder = uuid.contains("-missing_") && info->state.open_count > 0;
+  (below.empty() && !is_placeholder ? devices.disconnected : devices.stale).insert(lv_id);
   return {};
 }
 

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "lib/base/disks.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/split.hpp"
 #include "lib/base/unique_fd.hpp"
@@ -185,6 +186,8 @@ std::vector<HostDevice> DeviceStack::host_devices(const fs::path& block_devices,
   for (const fs::path& disk : entries_of(block_devices)) {
     if (!with_volumes && first_line(disk / "dm/uuid").starts_with(kLvmPrefix)) continue;
     if (!responds(disk) || is_kubelet_loop_device(disk)) continue;
+    // A missing disk must stay missing in every view.
+    if (("/dev/mapper/" + first_line(disk / "dm/name")).starts_with(kStandInPrefix)) continue;
     const std::string backing = backing_of(node_of(disk));
     if (owner_of(disk) != Owner::kHost) continue;
     const auto add = [&](const fs::path& directory) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/layout.hpp"
 
@@ -59,7 +60,9 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
   const std::string name = fmt::format("{}/{}", group.name, target.name);
   const Bytes erasing = thick_under_erasure(group);
   PoolExtension extension;
-  if (const Status complete = check_complete(group); !complete) {
+  Status complete = check_complete(group);
+  if (complete) complete = check_legs_can_grow(group, *pool);
+  if (!complete) {
     if (pool->usage->data_percent >= settings.threshold_percent ||
         pool->usage->metadata_percent >= metadata_threshold(settings))
       extension.obstacle = fmt::format("thin pool {} has reached its threshold and cannot grow: {}",

@@ -7,6 +7,7 @@
 
 #include "lib/base/attributes.hpp"
 #include "lib/base/failpoint.hpp"
+#include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/filesystem/content/signatures.hpp"
@@ -100,7 +101,10 @@ Status unlock(const internal::VolumeDevice& device, std::string_view passphrase,
     return formatted;
   }
   LuksHeader header{lv};
-  RETURN_IF_ERROR(header.load());
+  const Status loaded = header.load();
+  update_fault(Fault::kHeaderDamaged, dm_uuid_of(filesystem::to_dev_t(lv.number)),
+               !loaded && loaded.error().reason == reason::kFileSystemDamaged);
+  RETURN_IF_ERROR(loaded);
   RETURN_IF_ERROR(header.activate(
       mapping ? "" : model::mapping_name(device.volume_group(), device.name()), passphrase));
   return {};

@@ -10,7 +10,8 @@ model::Condition current_condition(const model::VolumeGroup& group,
                                    const model::LogicalVolume& lv) {
   const std::string uuid = model::dm_device_uuid(group.id, lv.id);
   std::set<Fault> faults;
-  for (const Fault fault : {Fault::kLostWrites, Fault::kShutDown, Fault::kErrors, Fault::kDamaged})
+  for (const Fault fault : {Fault::kLostWrites, Fault::kShutDown, Fault::kErrors, Fault::kDamaged,
+                            Fault::kHeaderDamaged})
     if (lv.is_active() && has_fault(fault, uuid)) faults.insert(fault);
   return model::condition_of(group, lv, faults);
 }
@@ -20,6 +21,8 @@ std::optional<model::Condition> reported_condition(const model::VolumeGroup& gro
                                                    bool is_changing) {
   if (!lv.is_visible() || lv.role == model::LvRole::kThinPool || model::erasure_of(lv))
     return std::nullopt;
+  // LVM shows the parts of a leg as volumes while it replaces the leg.
+  if (lv.name.contains("_rimage_") || lv.name.contains("_rmeta_")) return std::nullopt;
   model::Condition condition = current_condition(group, lv);
   // A final "k" in lv_attr is the activation skip flag.
   if (condition.reason == model::kVolumeInactive &&

@@ -102,6 +102,13 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
                              "yet: {}; check the progress of the synchronization (lvs -a -o "
                              "name,sync_percent,raid_sync_action {})",
                              group.name, list(syncing), group.name)});
+  for (const std::string& pool : pools_of(group, catalog, [&](const model::LogicalVolume& each) {
+         const std::string_view reason = condition_of(group, each).reason;
+         return reason == "MetadataNotMirrored" || reason == "CopiesDiffer" ||
+                reason == "LegsShareDisk";
+       }))
+    warnings.push_back({.subject = fmt::format("mirror of {}", pool),
+                        .text = condition_of(group, *group.find(pool)).message});
   for (const std::string& pool : pools_of(group, catalog, &model::is_out_of_data_space))
     warnings.push_back({.subject = fmt::format("data space of {}", pool),
                         .text = condition_of(group, *group.find(pool)).message});
@@ -212,7 +219,8 @@ std::string HealthTracker::stuck_step_of(const std::string& volume_group) const 
   if (const auto step = processes_.observer_step(volume_group); step && step->is_stuck(now))
     return fmt::format(
         "a device of volume group {} does not respond: \"{}\" has not ended within {} s. "
-        "Check the kernel log; lvmd continues when the device responds",
+        "Check the kernel log, unless `lvmctl disk` is changing the group; lvmd continues when the "
+        "device responds",
         volume_group, step->what, step->limit->count());
   if (const auto step = processes_.worker_step(volume_group); step && step->is_stuck(now))
     return fmt::format(

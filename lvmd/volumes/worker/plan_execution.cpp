@@ -134,7 +134,7 @@ Status VolumeGroupWorker::execute_removal(const Plan& plan, const model::Logical
   // lvremove deactivates the volume before its commit, which can fail.
   if (const auto left = find_in(state, lv.name);
       lv.is_active() && left && *left && !(*left)->is_active()) {
-    if (const auto active = executor_.run(activate_command(executor_.path(lv.name))); !active)
+    if (const auto active = executor_.run(activate_command(executor_.path(lv.name), lv)); !active)
       log::warning(
           fmt::format("{} was not removed and is not active: {}. Run `lvchange -ay {}`",
                       executor_.path(lv.name), active.error().message, executor_.path(lv.name)),

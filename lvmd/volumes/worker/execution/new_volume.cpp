@@ -24,7 +24,7 @@ std::optional<lvm::LvmCommand> next_step(const model::VolumeGroup& group,
   const std::string path = fmt::format("{}/{}", group.name, lv.name);
   if (intent.creation.access_type == "ro" && lv.writable)
     return lvm::LvmCommand{"lvchange"}.flag("-y").option("-p", "r").operand(path);
-  if (!lv.is_active()) return activate_command(path);
+  if (!lv.is_active()) return activate_command(path, lv);
   if (lv.size < intent.creation.size)
     return resize_command(group.name, lv.name,
                           {intent.creation.size.value / group.extent_size.value},

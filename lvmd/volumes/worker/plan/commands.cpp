@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "lib/base/reason.hpp"
+#include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/lvcreate_arguments.hpp"
 #include "lvmd/model/membership.hpp"
 
@@ -240,16 +241,21 @@ lvm::LvmCommand tags_command(const std::string& group, const std::string& name,
   return command;
 }
 
-lvm::LvmCommand activate_command(const std::string& path) {
-  return lvm::LvmCommand{"lvchange"}.flag("-y").option("-a", "y").operand(path);
+lvm::LvmCommand activate_command(const std::string& path, const model::LogicalVolume& lv) {
+  lvm::LvmCommand command{"lvchange"};
+  if (model::needs_partial_activation(lv)) command.in_partial_mode();
+  return command.flag("-y").option("-a", "y").operand(path);
 }
 
 lvm::LvmCommand deactivate_command(const std::string& path) {
   return lvm::LvmCommand{"lvchange"}.option("-a", "n").operand(path);
 }
 
-lvm::LvmCommand refresh_command(const std::string& path) {
-  return lvm::LvmCommand{"lvchange"}.flag("--refresh").operand(path);
+lvm::LvmCommand refresh_command(const std::string& path, const model::LogicalVolume& lv) {
+  lvm::LvmCommand command{"lvchange"};
+  // For a refresh, LVM accepts no other mode, even for a RAID volume.
+  if (lv.partial && lv.disk_access != model::DiskAccess::kMissing) command.in_partial_mode();
+  return command.flag("--refresh").operand(path);
 }
 
 std::vector<lvm::LvmCommand> rename_for_erasure_commands(const std::string& group,
@@ -289,10 +295,10 @@ std::vector<lvm::LvmCommand> make_writable_commands(const std::string& group,
   if (!lv.writable)
     commands.push_back(lvm::LvmCommand{"lvchange"}.flag("-y").option("-p", "rw").operand(path));
   if (!lv.is_active()) {
-    commands.push_back(activate_command(path).flag("-K"));
+    commands.push_back(activate_command(path, lv).flag("-K"));
     if (!udev_sync) commands.back().without_udev_sync();
   } else if (lv.device->suspended || lv.device->read_only) {
-    commands.push_back(refresh_command(path));
+    commands.push_back(refresh_command(path, lv));
   }
   return commands;
 }

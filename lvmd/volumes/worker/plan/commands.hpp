@@ -78,11 +78,13 @@ struct NewVolume {
                                            std::span<const std::string> add,
                                            std::span<const std::string> remove);
 
-[[nodiscard]] lvm::LvmCommand activate_command(const std::string& path);
+[[nodiscard]] lvm::LvmCommand activate_command(const std::string& path,
+                                               const model::LogicalVolume& lv);
 [[nodiscard]] lvm::LvmCommand deactivate_command(const std::string& path);
 
 // Reloads the volume's device-mapper table from the metadata and resumes I/O.
-[[nodiscard]] lvm::LvmCommand refresh_command(const std::string& path);
+[[nodiscard]] lvm::LvmCommand refresh_command(const std::string& path,
+                                              const model::LogicalVolume& lv);
 
 // Deactivates the volume and renames it, so that it can be erased in the background. The
 // deactivation fails if the volume is open. It also clears any read-only flag that the kernel has

@@ -13,6 +13,7 @@
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/layout.hpp"
@@ -131,7 +132,7 @@ Result<Plan> plan_create(const model::VolumeGroup& group, const model::ClassCata
       model::skips_zeroing(*group.find(device_class.thin_pool->name))) {
     plan.commands.front().option("-a", "n");
     plan.commands.push_back(
-        activate_command(fmt::format("{}/{}", group.name, request.name)).without_udev_sync());
+        activate_command(fmt::format("{}/{}", group.name, request.name), {}).without_udev_sync());
   }
   if (!arguments.empty())
     plan.min_size_dry_run = min_size_create_dry_run(spec, volume, group.extent_size);
@@ -239,6 +240,7 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
   const model::Bytes increase =
       model::minus_floor_zero(model::to_bytes(extents, group.extent_size), lv->size);
   RETURN_IF_ERROR(check_expansion(group, device_class, layout, increase));
+  if (!device_class.is_thin()) RETURN_IF_ERROR(model::check_legs_can_grow(group, *lv));
 
   Plan plan{.commands = {},
             .intent = intent_of(Intent::Kind::kResize, group, request.name, lv, {}),

@@ -12,6 +12,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
 
@@ -64,6 +65,9 @@ bool can_erase_in_place(const model::VolumeGroup& group, const model::LogicalVol
 std::vector<lvm::LvmCommand> removal_commands(const model::VolumeGroup& group,
                                               const model::LogicalVolume& lv, model::Erase erase) {
   const bool udev_sync = needs_udev_sync(group, lv);
+  // LVM loads a new table for the origin of a thick snapshot, and may have to activate a pool.
+  if ((lv.partial && lv.role == model::LvRole::kCowSnapshot) || model::needs_partial_activation(lv))
+    return {remove_command(group.name, lv.name, udev_sync).in_partial_mode()};
   if (erase == model::Erase::kNone || !can_erase_in_place(group, lv))
     return {remove_command(group.name, lv.name, udev_sync)};
   const auto kind = erase == model::Erase::kZero && lv.role != model::LvRole::kThin

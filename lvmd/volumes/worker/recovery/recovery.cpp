@@ -52,7 +52,7 @@ Result<Progress> load_size(const model::LogicalVolume& lv, LvmExecutor& executor
   if (!lv.is_active()) return Progress::kSettled;
   const bool is_smaller = device_size(*lv.device).value_or(lv.size) < lv.size;
   if (is_smaller || lv.device->suspended)
-    RETURN_IF_ERROR(executor.run(refresh_command(executor.path(lv.name))));
+    RETURN_IF_ERROR(executor.run(refresh_command(executor.path(lv.name), lv)));
   return settled_if(check_device_size(lv));
 }
 
@@ -76,7 +76,7 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
     if (intent.kind == Intent::Kind::kRemove && removable.error().code == Code::kFailedPrecondition)
       // The interrupted removal may have deactivated it.
       return lv.is_active() ? Progress::kSettled
-                            : run(executor, activate_command(executor.path(lv.name)));
+                            : run(executor, activate_command(executor.path(lv.name), lv));
     return std::unexpected(removable.error());
   }
   Result<Progress> removed = Progress::kContinue;
@@ -148,7 +148,7 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
   }
   // LVM commits the attachment of a cache before the device gets its new table.
   if (lv.segment_type.contains("cache"))
-    RETURN_IF_ERROR(run(executor, refresh_command(executor.path(lv.name))));
+    RETURN_IF_ERROR(run(executor, refresh_command(executor.path(lv.name), lv)));
   RETURN_IF_ERROR(load_size(lv, executor));
   return settled_if(make_ready(lv, intent, executor));
 }

@@ -19,6 +19,7 @@ namespace {
 
 // The kernel sends no event when a device is closed.
 constexpr std::chrono::seconds kCloseInterval{1};
+constexpr std::chrono::seconds kDiskInterval{60};
 constexpr std::chrono::seconds kLongestBackoff{600};
 constexpr std::chrono::seconds kDisconnectTimeout{60};
 
@@ -26,7 +27,7 @@ constexpr std::chrono::seconds kDisconnectTimeout{60};
 
 Status activate_pool(LvmExecutor& executor, const model::VolumeGroup& group,
                      const model::LogicalVolume& pool) {
-  Status activated = executor.run(activate_command(executor.path(pool.name)));
+  Status activated = executor.run(activate_command(executor.path(pool.name), pool));
   if (activated || activated.error().reason == reason::kLvmFailed)
     update_fault(Fault::kNotActivated, state::metadata_uuid(group, pool), !activated);
   return activated;
@@ -53,10 +54,14 @@ bool Refresher::may_try(const model::LogicalVolume& lv) {
 
 bool Refresher::step() {
   due_.reset();
-  // The server reports when the group appears.
-  if (!group_.access()) return false;
+  // The server reports when a disk or the group appears, but the reading after that can time out.
+  if (awaits_disk_) schedule(Clock::now() + kDiskInterval);
+  if (!group_.access() && !awaits_disk_) return false;
   const model::VgState state = group_.read();
   if (!state.group) return false;
+  awaits_disk_ =
+      std::ranges::any_of(state.group->logical_volumes, &model::LogicalVolume::has_stale_table);
+  if (awaits_disk_) schedule(Clock::now() + kDiskInterval);
   if (const Status recorded = state::record_disks(*state.group); !recorded)
     log::info("cannot record the names of the disks: " + recorded.error().message);
   const auto pools = recovery_.pools();
@@ -118,10 +123,9 @@ std::optional<Status> Refresher::refresh(const model::VolumeGroup& group,
     return std::nullopt;
   }
   if (!may_try(lv)) return std::nullopt;
-  lvm::LvmCommand command = refresh_command(executor_.path(lv.name));
-  // Only a leg is missing, but LVM accepts no other mode for a refresh.
-  if (lv.partial) command.option("--activationmode", "partial");
-  Status refreshed = executor_.run(command);
+  // LVM skips the refresh of a pool that is active only through its volumes.
+  Status refreshed = lv.is_active() ? Status{} : activate_pool(executor_, group, lv);
+  if (refreshed) refreshed = executor_.run(refresh_command(executor_.path(lv.name), lv));
   if (refreshed)
     log::notice(fmt::format("reconnected {} to a disk that has returned", lv.path),
                 {{log::kVg, group.name}, {log::kLv, lv.name}});

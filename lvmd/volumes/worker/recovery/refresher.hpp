@@ -62,6 +62,8 @@ class Refresher {
   // The keys are the ids of LVs.
   std::map<std::string, Backoff> backoffs_;
   std::set<std::string> examined_pools_;
+  // At the last reading, a table referred to a disk that has left.
+  bool awaits_disk_ = false;
 };
 
 }  // namespace lvmd::volumes::worker

@@ -11,6 +11,7 @@
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
+#include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/tags.hpp"
@@ -88,13 +89,13 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
   // A volume that TopoLVM created. A final "k" in lv_attr is the activation skip flag.
   if (activate && !creation && model::is_managed(lv) && lv.is_visible() && !model::erasure_of(lv) &&
       !lv.is_active() && !lv.attr.ends_with('k'))
-    findings.push_back({.what = "is not active", .repair = activate_command(path)});
+    findings.push_back({.what = "is not active", .repair = activate_command(path, lv)});
   if (!is_pool && !has_lvmd_tags(lv)) return findings;
   if (lv.is_active() && lv.device->suspended)
-    findings.push_back({.what = "is suspended", .repair = refresh_command(path)});
+    findings.push_back({.what = "is suspended", .repair = refresh_command(path, lv)});
   if (is_pool || !creation) return findings;
   if (!lv.is_active() && activate)
-    findings.push_back({.what = "is not active", .repair = activate_command(path)});
+    findings.push_back({.what = "is not active", .repair = activate_command(path, lv)});
   if (!lv.is_active() && !activate)
     findings.push_back({.what = "is not active", .advice = "lvchange -ay"});
   if (creation->access_type == "ro" && lv.writable)
@@ -118,7 +119,8 @@ Repair::Repair(std::string volume_group, BootFlag activated, LvmExecutor& execut
 
 bool Repair::is_skipped(const model::VolumeGroup& group, const model::LogicalVolume& lv) const {
   const model::LogicalVolume* const pool = group.find(lv.pool);
-  if (lv.disk_access >= model::DiskAccess::kStale || (pool != nullptr && pool->activation_failed))
+  if (lv.disk_access >= model::DiskAccess::kStale || (pool != nullptr && pool->activation_failed) ||
+      model::lost_snapshot_of(group, lv) != nullptr)
     return true;
   return recovery_.failures().contains(lv.name) || recovery_.failures().contains(lv.pool);
 }
@@ -218,18 +220,7 @@ bool Repair::repair_one(const model::VolumeGroup& group) {
     const auto repaired = executor_.run(*finding.repair);
     changed_ = true;
     if (!repaired && !lv->is_active()) {
-      // The pool's condition explains this volume and all its other ones.
-      if (const auto* const pool = group.find(lv->pool);
-          pool != nullptr && !pool->pool_condition &&
-          repaired.error().reason == reason::kLvmFailed &&
-          !activate_pool(executor_, group, *pool)) {
-        postponed_.push_back(id);
-        break;
-      }
-      recovery_.activation_failed(lv->name, repaired.error());
-      // Only lock contention is retried repeatedly. A damaged pool needs an administrator.
-      if (retried_.insert(id).second || repaired.error().code == Code::kAborted)
-        postponed_.push_back(id);
+      handle_failed_activation(group, *lv, repaired.error());
       break;
     }
     log::write(repaired ? log::Priority::kNotice : log::Priority::kWarning,
@@ -239,6 +230,18 @@ bool Repair::repair_one(const model::VolumeGroup& group) {
     break;
   }
   return false;
+}
+
+void Repair::handle_failed_activation(const model::VolumeGroup& group,
+                                      const model::LogicalVolume& lv, const Error& error) {
+  // The pool's condition explains this volume and all its other ones.
+  if (const auto* const pool = group.find(lv.pool); pool != nullptr && !pool->pool_condition &&
+                                                    error.reason == reason::kLvmFailed &&
+                                                    !activate_pool(executor_, group, *pool))
+    return postponed_.push_back(lv.id);
+  recovery_.activation_failed(lv.name, error);
+  // Only lock contention is retried repeatedly. A damaged pool needs an administrator.
+  if (retried_.insert(lv.id).second || error.code == Code::kAborted) postponed_.push_back(lv.id);
 }
 
 void Repair::repair_links(const model::VolumeGroup& group) {

@@ -81,6 +81,8 @@ class Repair {
   void inspect_all(const model::VolumeGroup& group);
   void resume_postponed(const model::VolumeGroup& group);
   [[nodiscard]] bool repair_one(const model::VolumeGroup& group);
+  void handle_failed_activation(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                                const Error& error);
   void repair_links(const model::VolumeGroup& group);
 
   std::string volume_group_;
