@@ -68,8 +68,16 @@ Status run_lvm(const LvmView& view, std::vector<std::string> arguments) {
 }
 
 Result<LvmView> read_again(const std::string& volume_group, const LvmView& before) {
-  ASSIGN_OR_RETURN(auto view, read_lvm(volume_group));
-  if (view.group.uuid == before.group.uuid) return view;
+  // A reading times out while lvmd's changes hold LVM's lock, and that must not end hours of work.
+  constexpr int kMostReadings = 10;
+  auto view = read_lvm(volume_group);
+  for (int count = 1;
+       !view && view.error().message.contains("LVM did not report") && count < kMostReadings;
+       ++count) {
+    note("trying again: " + view.error().message);
+    view = read_lvm(volume_group);
+  }
+  if (!view || view->group.uuid == before.group.uuid) return view;
   return fail(Code::kFailedPrecondition,
               "volume group {} has appeared, disappeared or been replaced since the plan: repeat "
               "this command",
