@@ -85,7 +85,7 @@ Result<std::uint64_t> check_disk(const std::string& disk, const LvmView& view) {
     return refuse((signatures.empty() ? "" : found + " and ") + "is mounted or otherwise in use");
   if (signatures.contains("LVM2_member"))
     return refuse("is a PV that LVM's devices file or filter hides",
-                  ", or import its volume group with `lvm vgimportdevices NAME`");
+                  ", or import its volume group with `lvm vgimportdevices --yes NAME`");
   if (!signatures.empty())
     return refuse(found, fmt::format(", or destroy its data with `wipefs --all {}`", disk));
   int is_read_only = 0;

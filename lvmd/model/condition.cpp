@@ -101,11 +101,12 @@ Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) 
       cause = worse(std::move(cause), condition_of(group, pv));
   if (lv.disk_access == DiskAccess::kMissing)
     return unusable("PhysicalVolumeMissing", std::move(cause.message));
-  return degraded("LegFailed",
-                  "a mirror lacks a leg, so another failure may destroy the data: " +
-                      (cause.is_healthy() ? "if that lasts, check the disks, and run `lvmctl disk "
-                                            "reattach DISK` or `lvmctl disk replace OLD NEW`"
-                                          : cause.message));
+  return degraded(
+      "LegFailed",
+      "a mirror lacks a leg, so it cannot grow, and another failure may destroy the data: " +
+          (cause.is_healthy() ? "if that lasts, check the disks, and run `lvmctl disk "
+                                "reattach DISK` or `lvmctl disk replace OLD NEW`"
+                              : cause.message));
 }
 
 std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv) {
@@ -187,10 +188,12 @@ std::string_view to_string(Condition::State state) {
 Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
   const std::string_view name = pv.paths.empty() ? short_id(pv.id) : pv.paths.front();
   if (pv.hidden)
-    return unusable("DiskHidden",
-                    fmt::format("LVM's devices file hides disk {}, as it does after the disk's id "
-                                "has changed: import the devices with `lvm vgimportdevices {}`",
-                                name, group.name));
+    return unusable(
+        "DiskHidden",
+        fmt::format("LVM's devices file hides disk {0}, as it does after the disk's id "
+                    "has changed: import the devices with `lvm vgimportdevices --yes {1}`, or, if "
+                    "that reports a missing PV, with `lvm lvmdevices --yes --adddev {0}`",
+                    name, group.name));
   if (pv.missing && pv.paths.empty())
     return unusable(
         "DiskMissing",

@@ -193,7 +193,8 @@ Status VgDiscovery::check_not_hidden(const HostScan& host) const {
   if (found.empty()) return {};
   return fail(Code::kUnavailable,
               "LVM's devices file hides volume group {0} on {1}, as it does after the ids of the "
-              "disks have changed: import the devices with `lvm vgimportdevices {0}`",
+              "disks have changed: import the devices with `lvm vgimportdevices --yes {0}`, or, if "
+              "that reports a missing PV, each with `lvm lvmdevices --yes --adddev DISK`",
               volume_group_, fmt::join(std::views::values(found), ", "));
 }
 
