@@ -137,9 +137,9 @@ Result<std::optional<HostConfig>> read_config(const std::string& path) {
   }
 }
 
-Result<std::string> query(const std::vector<std::string>& command) {
-  ASSIGN_OR_RETURN(auto output, run_program(command.front(), std::span{command}.subspan(1),
-                                            std::chrono::minutes{1}));
+Result<std::string> query(const std::vector<std::string>& command, std::chrono::minutes timeout) {
+  ASSIGN_OR_RETURN(auto output,
+                   run_program(command.front(), std::span{command}.subspan(1), timeout));
   return std::move(output.out);
 }
 

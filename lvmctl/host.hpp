@@ -1,6 +1,7 @@
 // Queries of the host that work while lvmd is down: lvmd.yaml, systemd and kubelet.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -50,8 +51,9 @@ struct HostConfig {
 // Returns nullopt if there is no such file.
 [[nodiscard]] Result<std::optional<HostConfig>> read_config(const std::string& path);
 
-// Runs a program that changes nothing, and returns its standard output. Kills it after a minute.
-[[nodiscard]] Result<std::string> query(const std::vector<std::string>& command);
+// Runs a program that changes nothing, and returns its standard output. Kills it at the timeout.
+[[nodiscard]] Result<std::string> query(const std::vector<std::string>& command,
+                                        std::chrono::minutes timeout = std::chrono::minutes{1});
 
 // Returns a property of a systemd unit, such as ActiveState, or "" if systemd does not respond.
 [[nodiscard]] std::string unit_property(const std::string& unit, const std::string& property);

@@ -27,9 +27,11 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LvmView, disks, settings, needs_devices_file)
 namespace {
 
 constexpr const char* kInspect = LVMD_LIBEXECDIR "/lvmd-inspect";
+constexpr std::chrono::minutes kLvmTimeout{5};
 
 Result<nlohmann::json> inspect(const std::vector<std::string>& command) {
-  ASSIGN_OR_RETURN(const auto text, query(command));
+  // The program runs several LVM commands, each with its own timeout and a more precise error.
+  ASSIGN_OR_RETURN(const auto text, query(command, kLvmTimeout));
   auto answer = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!answer.is_object())
     return fail(Code::kInternal, "{} prints no JSON: install the package lvmd again", kInspect);
@@ -86,7 +88,7 @@ Result<std::vector<std::vector<std::string>>> lvm_report(const LvmView& view,
                     "--config=" + view.settings +
                         "report{mark_hidden_devices=0 compact_output=0}log{report_command_log=0 "
                         "silent=0 command_names=0 prefix=\"\"}backup{backup=0}"});
-  ASSIGN_OR_RETURN(const auto text, query(arguments));
+  ASSIGN_OR_RETURN(const auto text, query(arguments, kLvmTimeout));
   const auto document = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!document.contains("report")) return fail(Code::kInternal, "{} prints no JSON", arguments[1]);
   std::vector<std::vector<std::string>> rows;
