@@ -101,8 +101,8 @@ class Removal {
         (lv.is_pool() && !lv.is_lost && lv.condition.state == "unusable"))
       return fail(Code::kFailedPrecondition, "{} is unusable: {}", name, lv.condition.message);
     // An interrupted replacement of a leg leaves its parts behind.
-    const bool is_ours =
-        lv.is_managed || name.ends_with("_extracted") || std::ranges::count(pools(), name) != 0;
+    const bool is_part = name.contains("_rimage_") || name.contains("_rmeta_");
+    const bool is_ours = lv.is_managed || is_part || std::ranges::count(pools(), name) != 0;
     if (lv.is_lost && (!is_ours || lv.type.contains("cache")) && !options_.force)
       return fail(Code::kFailedPrecondition,
                   "{} is on the missing disk, but {}: pass --force to remove it too",
