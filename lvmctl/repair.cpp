@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/attributes.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lvmctl/features.hpp"
@@ -125,12 +126,22 @@ class PoolRepair {
     ASSIGN_OR_RETURN(const auto methods, repair_methods());
     Status repaired;
     for (const std::string& settings : methods) {
+      const bool is_search = settings.contains("lvmd-inspect");
+      if (is_search)
+        note(
+            "warning: thin_repair cannot use the superblock, so the last state of the pool must be "
+            "guessed. After discards, a volume can get chunks that another one has used since.");
       LvmView view = view_;
       view.settings += settings;
       repaired = run_lvm(view, {"lvconvert", "--yes", "--repair", path_});
       // Only the failure of the tool itself justifies another attempt, or the advice below.
       if (repaired || !repaired.error().message.contains("Repair of thin metadata"))
         return repaired;
+      if (is_search && !repaired.error().message.contains("(status:3)"))
+        return fail(Code::kUnavailable,
+                    "the metadata is unchanged: check the disks and the free space in {}, and "
+                    "repeat the command ({})",
+                    kStateDirectory, repaired.error().message);
     }
     return fail(Code::kFailedPrecondition,
                 "the metadata cannot be repaired, and is unchanged. A newer thin_repair may save "
@@ -210,9 +221,18 @@ Status check_repairable(const Volume& volume, const LvmGroup& group) {
   return check_closed(group, {volume.name()});
 }
 
-// Returns nullopt if there is no space for a snapshot.
-std::optional<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, const Volume& volume,
-                                  const LvmView& view) {
+// True for the tags that describe the content, which a snapshot shares with its origin.
+bool is_inherited(const std::string& tag) {
+  const auto has_key = [&tag](std::string_view key) {
+    return tag.starts_with(fmt::format("lvmd.v1:{}=", key));
+  };
+  return has_key("fs") || has_key("mode") ||
+         std::ranges::any_of(kAttributeKinds, has_key, &AttributeKind::tag_key);
+}
+
+// The error is a clause that says why no snapshot is possible.
+Result<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, const Volume& volume,
+                           const LvmView& view) {
   // udev does not scan a volume that has a UUID as its name.
   const std::string name = new_uuid();
   const std::string description = fmt::format(
@@ -220,10 +240,13 @@ std::optional<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, co
       "remove --force {0}`",
       name);
   const LvmVolume& lv = view.group.volumes.at(volume.name());
-  if (std::ranges::any_of(view.group.pvs, &LvmPv::is_missing)) return std::nullopt;
+  if (std::ranges::any_of(view.group.pvs, &LvmPv::is_missing))
+    return fail(Code::kUnavailable, "LVM takes no snapshot while a disk is missing");
   std::vector<std::string> command{
       "lvcreate", "--snapshot", "--permission=r", "--setactivationskip=n", "--addtag", kRepairTag,
       "--name",   name,         volume.path()};
+  for (const std::string& tag : lv.tags)
+    if (is_inherited(tag)) command.push_back("--addtag=" + tag);
   const auto create = [&view](const std::vector<std::string>& words) {
     return [&view, words] { return run_lvm(view, words); };
   };
@@ -240,7 +263,9 @@ std::optional<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, co
   // A repair rewrites only metadata.
   const std::uint64_t bytes =
       std::max(lv.size_bytes / 32, std::min<std::uint64_t>(lv.size_bytes, 1U << 30U));
-  if (2 * bytes > view.group.free_bytes) return std::nullopt;
+  if (2 * bytes > view.group.free_bytes)
+    return fail(Code::kResourceExhausted, "the volume group lacks {} for a snapshot",
+                format_size((2 * bytes) - view.group.free_bytes));
   command.push_back(fmt::format("--size={}b", bytes));
   return Step{description + "; until then, the volume is slower, and cannot be expanded or removed",
               create(command)};
@@ -262,13 +287,12 @@ Status repair_file_system(const Options& options) {
     RETURN_IF_ERROR(run_fsck(volume, passphrase, "unlock"));
   }
   std::vector<Step> steps;
-  if (auto snapshot = plan_snapshot(daemon, node, volume, view))
-    steps.push_back(*std::move(snapshot));
+  const auto snapshot = plan_snapshot(daemon, node, volume, view);
+  if (snapshot) steps.push_back(*snapshot);
   const bool may_discard = !steps.empty() || options.force;
   steps.push_back(
-      {fmt::format(
-           "Repair the file system of {}, which can remove damaged files{}", volume.path(),
-           steps.empty() ? ". There is no space for a snapshot, so this cannot be undone" : ""),
+      {fmt::format("Repair the file system of {}, which can remove damaged files{}", volume.path(),
+                   snapshot ? "" : ". This cannot be undone, because " + snapshot.error().message),
        [&] { return run_fsck(volume, passphrase, may_discard ? "discard" : "keep"); }});
   return ctl::apply(options, steps);
 }

@@ -5,7 +5,8 @@
 //   lvmd-inspect users MAJOR MINOR      prints what uses a block device
 //   lvmd-inspect query ARGUMENT...      runs an LVM command that changes nothing
 //   lvmd-inspect thin-metadata DEVICE TRANSACTION CHUNK_SECTORS CHUNKS THIN_ID...
-//                                       prints the mappings of a pool that lacks its superblock
+//                                       prints the mappings of a pool that lacks its superblock,
+//                                       or exits with 3 if it finds none
 //
 // lvmctl/lvm.hpp describes the fields. After a failure, the JSON has only the field "error".
 #include <fcntl.h>
@@ -205,8 +206,9 @@ int print_thin_metadata(const std::string& device, std::span<const std::string> 
                                        .chunks = numbers.at(2),
                                        .thin_ids = {numbers.begin() + 3, numbers.end()}},
                                       std::cout);
-  if (!printed) fmt::print(stderr, "{}\n", printed.error().message);
-  return printed ? 0 : 1;
+  if (printed) return 0;
+  fmt::print(stderr, "{}\n", printed.error().message);
+  return printed.error().code == Code::kNotFound ? 3 : 1;
 }
 
 int run(const std::vector<std::string>& words) {

@@ -9,7 +9,7 @@ import pytest
 from .claim import Claim
 from .csi_node import KUBELET, ok
 from .disk_host import DISKS, DiskHost, disk_host
-from .lvmctl_host import CONFIG, FAILED, MIB, STOP
+from .lvmctl_host import CONFIG, FAILED, MIB, MOUNTS, STOP
 
 
 @pytest.fixture(scope="module")
@@ -169,6 +169,24 @@ def test_a_damaged_file_system_is_repaired(node: DiskHost, fs_type: str, device_
     node.assert_works(claim)
     node.refuses(f"repair {claim.name} --yes", FAILED, "in use", claim.target)
     node.ctl(f"remove --force --yes {snapshot}")
+
+
+def test_a_repair_takes_its_snapshot_in_a_pool_without_capacity() -> None:
+    """[P-COND-1, P-DISK-7]"""
+    with disk_host(options="--pool-size 64Mi") as host:
+        claim = host.pod(encrypted=True)
+        stop(claim)
+        rest = host.json("status")["deviceClasses"][1]["availableBytes"]
+        host.ctl(f"create rest {rest // MIB}Mi --class thin")
+        host.change(f"repair {claim.name} --key-file /root/key")
+        [snapshot] = host.volumes() - {claim.name, "rest"}
+        host.ctl(f"mount {snapshot} --force --key-file /root/key")
+        assert claim.name in host.shell(f"grep -r . {MOUNTS}/{snapshot}")
+
+        host.ctl("create thick 16Mi")
+        host.shell("lvcreate -s -l 1 -n small vg/thick; dd if=/dev/zero of=/dev/vg/thick bs=1M count=8 conv=fsync")
+        host.change(host.advice("lvmctl remove"))
+        host.await_all_well()
 
 
 def test_a_lost_header_is_a_condition(node: DiskHost) -> None:

@@ -66,6 +66,7 @@ unit_sources = files(
   'lvm/metadata/test_metadata_area.cpp',
   'lvm/metadata/test_metadata_reader.cpp',
   'lvm/metadata/test_reading.cpp',
+  'lvm/metadata/test_thin_metadata.cpp',
   'lvm/report/test_report_reader.cpp',
   'lvm/devmapper/test_block_event.cpp',
   'lvm/devmapper/test_device_name.cpp',

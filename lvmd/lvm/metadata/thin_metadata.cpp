@@ -73,7 +73,8 @@ class ThinTrees {
   [[nodiscard]] bool walk(std::uint64_t block, std::size_t value_bytes, const Visitor& visit,
                           int depth = 0) const {
     const auto node = read(block, value_bytes);
-    return node && depth < kDeepestTree &&
+    // Only a root can be empty.
+    return node && depth < kDeepestTree && (depth == 0 || !node->entries.empty()) &&
            std::ranges::all_of(
                node->entries,
                [&](const auto& entry) {

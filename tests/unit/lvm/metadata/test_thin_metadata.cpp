@@ -1,0 +1,102 @@
+#include <sys/mman.h>
+
+#include <map>
+#include <sstream>
+
+#include "lib/base/files.hpp"
+#include "lvmd/lvm/metadata/thin_metadata.hpp"
+#include "tests/catch_runner/catch.hpp"
+
+using namespace lvmd;
+
+namespace {
+
+// The metadata of a pool with 100 chunks and the volume 7.
+class ThinImage {
+ public:
+  using Entries = std::map<std::uint64_t, std::uint64_t>;
+
+  // These return the number of the new block.
+  std::uint64_t branch(const Entries& children) { return node(1, 8, children); }
+  std::uint64_t mappings(Entries chunks, std::uint64_t time = 0) {
+    for (auto& [offset, chunk] : chunks) chunk = (chunk << 24U) | time;
+    return node(2, 8, chunks);
+  }
+
+  void commit(std::uint64_t root, std::uint64_t chunks, std::uint64_t volume = 7) {
+    node(2, 8, {{volume, root}});
+    node(2, 24, {{volume, chunks}});
+  }
+
+  void damage(std::uint64_t block) { bytes_.at((block * 4096) + 4000) = 1; }
+
+  [[nodiscard]] Result<std::string> recover() const {
+    const UniqueFd fd{::memfd_create("metadata", MFD_CLOEXEC)};
+    RETURN_IF_ERROR(write_all(fd.get(), bytes_, "the metadata"));
+    std::ostringstream xml;
+    RETURN_IF_ERROR(metadata::recover_thin_metadata(
+        fd.get(), {.transaction_id = 1, .chunk_sectors = 128, .chunks = 100, .thin_ids = {7}},
+        xml));
+    return xml.str();
+  }
+
+ private:
+  std::uint64_t node(std::uint64_t flags, std::size_t value_bytes, const Entries& entries) {
+    const std::uint64_t block = bytes_.size() / 4096;
+    std::string body;
+    const auto put = [](std::string& to, std::uint64_t value, std::size_t size) {
+      for (; size > 0; --size, value >>= 8U) to += static_cast<char>(value & 0xffU);
+    };
+    put(body, flags, 4);
+    put(body, block, 8);
+    put(body, entries.size(), 4);
+    put(body, entries.size(), 4);
+    put(body, value_bytes, 8);
+    for (const auto& [key, value] : entries) put(body, key, 8);
+    for (const auto& [key, value] : entries) put(body, value, value_bytes);
+    body.resize(4092);
+    std::uint32_t crc = ~0U;
+    for (const char c : body) {
+      crc ^= static_cast<unsigned char>(c);
+      for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1U) ^ ((crc & 1U) * 0x82f63b78U);
+    }
+    put(bytes_, crc ^ 121107U, 4);
+    bytes_ += body;
+    return block;
+  }
+
+  std::string bytes_ = std::string(4096, '\0');
+};
+
+}  // namespace
+
+TEST_CASE("thin metadata: the newest intact commit is recovered", "[metadata][P-DISK-7]") {
+  ThinImage image;
+  image.commit(image.mappings({{0, 10}, {1, 11}, {2, 12}}), 3);
+  const std::uint64_t rewritten = image.mappings({{1, 50}}, 1);
+  image.commit(image.branch({{0, image.mappings({{0, 10}})}, {1, rewritten}}), 2);
+  CHECK(image.recover().value().contains(R"(origin_begin="1" data_begin="50" length="1")"));
+  image.damage(rewritten);
+  CHECK(image.recover().value().contains(R"(origin_begin="0" data_begin="10" length="3")"));
+}
+
+TEST_CASE("thin metadata: an impossible commit is not recovered", "[metadata][P-DISK-7]") {
+  ThinImage image;
+  SECTION("another volume") { image.commit(image.mappings({{0, 1}}), 1, 8); }
+  SECTION("a chunk beyond the pool") { image.commit(image.mappings({{0, 100}}), 1); }
+  SECTION("a wrong count") { image.commit(image.mappings({{0, 1}}), 2); }
+  SECTION("a cycle") { image.commit(image.branch({{0, 1}}), 0); }
+  SECTION("a block beyond the device") { image.commit(image.branch({{0, 1ULL << 51U}}), 0); }
+  SECTION("countless paths to an empty leaf") {
+    std::uint64_t root = image.mappings({});
+    for (int depth = 0; depth < 7; ++depth) {
+      ThinImage::Entries children;
+      for (std::uint64_t key = 0; key < 250; ++key) children[key] = root;
+      root = image.branch(children);
+    }
+    image.commit(root, 0);
+  }
+  const auto recovered = image.recover();
+  REQUIRE_FALSE(recovered.has_value());
+  CHECK(recovered.error().code == Code::kNotFound);
+}
