@@ -140,16 +140,46 @@ Status refresh_mirror(const Disk& disk, const std::string& name) {
   return run_lvm(disk.view, {"lvchange", "--refresh", disk.path_of(name)});
 }
 
+// After an error of its last working leg, a mirror accepts no other leg until its next activation
+// (recovery_disabled in raid1.c of Linux).
+Status reactivate_mirror(const Disk& disk, const std::string& name) {
+  const LvmVolume& lv = disk.view.group.volumes.at(name);
+  const std::string path = disk.path_of(name);
+  if (lv.is_pool())
+    return fail(
+        Code::kFailedPrecondition,
+        "the kernel does not take the leg of {0} back: replace the disk, or, if it works, stop the "
+        "pods of the pool, run `lvmctl repair --force {0}`, and repeat this command",
+        path);
+  if (const std::string users = describe_users(lv.device); !users.empty())
+    return fail(Code::kFailedPrecondition,
+                "the kernel does not take the leg of {} back while the volume is in use ({}): if "
+                "the disk works, stop its pods or unmount it, and repeat this command",
+                path, users);
+  RETURN_IF_ERROR(run_lvm(disk.view, {"lvchange", "--yes", "--activate=n", path}));
+  RETURN_IF_ERROR(run_lvm(disk.view, {"lvchange", "--yes", "--activate=y", path}));
+  return refresh_mirror(disk, name);
+}
+
 Status refresh_mirrors(Disk& disk) {
+  Status reactivated;
   // The first refresh may only replace the tables of the legs.
-  for (int round = 0; round < 2; ++round) {
+  for (const bool reactivates : {false, false, true}) {
     RETURN_IF_ERROR(disk.read());
+    if (reactivates && std::ranges::any_of(disk.view.group.pvs, &LvmPv::is_missing)) break;
     std::set<std::string> owners;
     for (const auto& [name, lv] : disk.view.group.volumes)
       if (lv.has_copies() && lv.device != 0 && lv.condition.reason == "LegFailed")
         owners.insert(disk.view.group.owner_of(name));
-    for (const std::string& name : owners) RETURN_IF_ERROR(refresh_mirror(disk, name));
+    for (const std::string& name : owners) {
+      if (!reactivates) {
+        RETURN_IF_ERROR(refresh_mirror(disk, name));
+      } else if (const Status done = reactivate_mirror(disk, name); !done) {
+        reactivated = done;
+      }
+    }
   }
+  RETURN_IF_ERROR(reactivated);
   return wait_for_legs(disk.volume_group, disk.view, "synchronizing");
 }
 
@@ -285,7 +315,8 @@ Status reattach_disk(const Options& options) {
   if (std::ranges::any_of(disk.view.group.volumes,
                           [](const auto& lv) { return lv.second.condition.reason == "LegFailed"; }))
     steps.push_back(
-        {"Synchronize the failed legs of the mirrors", [&] { return refresh_mirrors(disk); }});
+        {"Synchronize the failed legs of the mirrors, and reactivate unused ones if necessary",
+         [&] { return refresh_mirrors(disk); }});
   return ctl::apply(options, steps);
 }
 

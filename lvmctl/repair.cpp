@@ -52,10 +52,12 @@ class PoolRepair {
       steps.push_back(
           {fmt::format("Deactivate thin pool {} and its {} volumes", path_, volumes.size()),
            [this] { return deactivate(); }});
-      steps.push_back({fmt::format("Check its metadata. If that is damaged, repair a copy with "
-                                   "thin_repair, and keep the original as {}_metaN",
-                                   path_),
-                       [this] { return check_and_repair(); }});
+      steps.push_back(
+          {fmt::format("Check its metadata. If that is damaged, repair a copy with "
+                       "thin_repair, and keep the original as {}_metaN. Without a superblock, the "
+                       "last state must be guessed, which can lose or mix up data",
+                       path_),
+           [this] { return check_and_repair(); }});
     } else {
       note(fmt::format("The kernel reports no damage of {}. --force checks it anyway.", path_));
     }

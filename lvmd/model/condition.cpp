@@ -7,6 +7,7 @@
 #include "lib/base/disks.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/model/disk_access.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/model/tags.hpp"
 
 namespace lvmd::model {
@@ -89,6 +90,12 @@ Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) 
     return degraded("LegsShareDisk",
                     "two legs of the mirror use the same disk, so its failure would lose the data: "
                     "run `lvmctl disk list`, and separate the legs with pvmove");
+  if (lv.disk_access == DiskAccess::kStale && lv.role == LvRole::kPlain && !is_managed(lv))
+    return unusable(
+        kDiskReconnected,
+        fmt::format("a disk has left the host and returned, and writes may be lost. lvmd does not "
+                    "manage this LV: when nothing uses it, run `lvchange --refresh {}/{}`",
+                    group.name, lv.name));
   if (lv.disk_access == DiskAccess::kStale)
     return unusable(
         kDiskReconnected,

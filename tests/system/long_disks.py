@@ -240,6 +240,34 @@ def test_a_leg_returns_and_a_host_starts_without_one() -> None:
             host.assert_works(claim)
 
 
+def test_both_legs_leave_and_return() -> None:
+    """[P-COND-2, P-DISK-6]"""
+    with disk_host(2, _MIRROR) as host:
+        host.shell("lvcreate -qy --type raid1 -L 4M -n foreign vg")
+        host.ctl("create logs 32Mi")
+        host.ctl("create shop 32Mi --class thin")
+        write = f"echo kept | dd conv=fsync of={MOUNTS}/logs/"
+        host.shell(f"lvmctl mount logs --format ext4 && {write}file")
+        host.await_all_well()
+        for disk in DISKS[:2]:
+            host.pull(disk)
+            host.run(f"{write}after-$(basename {disk})")
+        for disk in DISKS[:2]:
+            host.attach(disk)
+        host.shell(f"umount {MOUNTS}/logs")
+        host.shell(host.advice("lvchange --refresh"))
+        host.until("lvmctl mount logs")
+        command = host.advice("lvmctl disk reattach")
+        assert "unmount it, and repeat" in host.run(f"{command} --yes 2>&1")[1]
+        host.ctl("unmount logs")
+        host.change(command)
+        host.assert_mirrored()
+        host.change("scrub")
+        host.pull(DISKS[1])
+        host.until("lvmctl mount logs")
+        assert host.shell(f"cat {MOUNTS}/logs/{{file,after-*0}}") == "kept\nkept"
+
+
 def start_without(host: DiskHost, disk: str, meanwhile: str = "true") -> None:
     """Like a boot at which the disk is absent."""
     host.await_all_well()

@@ -110,8 +110,12 @@ Error blame_disks(Error error, const std::vector<model::PhysicalVolume>& before,
                                const model::PhysicalVolume& other) {
     return one.device == other.device && std::ranges::count(other.tags, kRemovalTag) == 0;
   };
+  const auto is_changing = [](const model::LogicalVolume& lv) {
+    return lv.is_pvmove() ||
+           (lv.role == model::LvRole::kThinPool && lv.disk_access >= model::DiskAccess::kStale);
+  };
   if (std::ranges::equal(before, after.group->physical_volumes, is_unchanged) &&
-      std::ranges::none_of(after.group->logical_volumes, &model::LogicalVolume::is_pvmove))
+      std::ranges::none_of(after.group->logical_volumes, is_changing))
     return error;
   error.code = Code::kUnavailable;
   error.message = fmt::format("the disks of volume group {} are changing, so try again: {}",
