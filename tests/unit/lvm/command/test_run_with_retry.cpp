@@ -19,10 +19,11 @@ class Failing final : public LvmRunner {
   explicit Failing(Errors... errors) : errors_{std::move(errors)...} {}
   Result<LvmOutcome> run(const LvmCommand& /*command*/) override {
     ++runs;
-    return LvmOutcome{.exit_code = 5, .errors = errors_};
+    return LvmOutcome{.exit_code = exit_code, .errors = errors_};
   }
 
   int runs = 0;
+  int exit_code = 5;
 
  private:
   std::vector<std::string> errors_;
@@ -39,7 +40,11 @@ TEST_CASE(
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kAborted);
   CHECK(refused.error().reason == "VOLUME_GROUP_LOCKED");
-  CHECK(lvm.runs > 1);
+  const auto retried = run_with_retry(
+      lvm, LvmCommand{"lvcreate"}, "no-such-group", "/run/lock/lvm", [&lvm] { lvm.exit_code = 0; },
+      std::chrono::hours{1});
+  REQUIRE(retried);
+  CHECK(retried->exit_code == 0);
 }
 
 TEST_CASE("a lock that LVM reports without its cause is recognised [P-RUN-5]", "[lvm]") {
