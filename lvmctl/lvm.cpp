@@ -114,7 +114,8 @@ Status check_closed(const LvmGroup& group, const std::vector<std::string>& volum
   std::vector<std::string> open;
   for (const std::string& name : volumes) {
     const LvmVolume& lv = group.volumes.at(name);
-    if (!lv.is_open() || lv.is_pool()) continue;
+    // A published raw block volume need not be open, and its number would pass to another volume.
+    if (lv.device == 0 || lv.is_pool()) continue;
     // udev opens a volume briefly. LVM and the other tools refuse a volume that stays open.
     if (const std::string users = describe_users(lv.device); !users.empty())
       open.push_back(fmt::format("{} ({})", lv.claim.empty() ? name : lv.claim, users));

@@ -69,7 +69,6 @@ struct LvmVolume {
   std::string pool_state;
   LvmCondition condition;
 
-  [[nodiscard]] bool is_open() const { return attr.at(5) == 'o'; }
   [[nodiscard]] bool is_pool() const { return type == "thin-pool"; }
   [[nodiscard]] bool has_copies() const {
     return type.starts_with("raid") && !type.starts_with("raid0");

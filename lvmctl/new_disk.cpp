@@ -33,6 +33,16 @@ std::string users_of(dev_t device) {
   return fmt::format("{}", fmt::join(found, " and "));
 }
 
+// LVM lists no such PV, and only warns of it.
+bool is_outdated(const std::string& disk) {
+  const auto listed = run_to_completion(lvm_query({"vgs", "--noheadings", "--options=vg_name"}));
+  std::istringstream words{listed ? listed->output : ""};
+  for (std::string word, path; words >> word;)
+    if (word == "outdated" && words >> word >> path && device_number(path) == device_number(disk))
+      return true;
+  return false;
+}
+
 int sector_bytes(const std::string& disk) {
   const UniqueFd fd{::open(disk.c_str(), O_RDONLY | O_CLOEXEC)};
   int bytes = 0;
@@ -83,6 +93,11 @@ Result<std::uint64_t> check_disk(const std::string& disk, const LvmView& view) {
   const UniqueFd fd{::open(disk.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)};
   if (!fd && errno == EBUSY)
     return refuse((signatures.empty() ? "" : found + " and ") + "is mounted or otherwise in use");
+  if (signatures.contains("LVM2_member") && is_outdated(disk))
+    return refuse(
+        "was removed from its volume group while it was missing, and still has its old data",
+        fmt::format(", or give that data up with `wipefs --all {}`, which does not erase it",
+                    disk));
   if (signatures.contains("LVM2_member"))
     return refuse("is a PV that LVM's devices file or filter hides",
                   ", or import its volume group with `lvm vgimportdevices --yes NAME`");

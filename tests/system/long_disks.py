@@ -192,7 +192,7 @@ def test_unreadable_sectors_are_not_copied_in_silence() -> None:
 def test_a_dead_disk_without_a_mirror_costs_only_its_volumes(disks: int) -> None:
     """[P-DISK-6]"""
     with disk_host(disks) as host:
-        lost = host.pod()
+        lost, raw = host.pod(), host.pod(fs_type="block")
         host.shell(f"lvchange --addtag lvmd.v1:claim=shop/orders vg/{lost.name}")
         if disks == 2:
             host.shell("lvcreate -n kept -l 1 vg /dev/vdc && echo kept >/dev/vg/kept && sync")
@@ -202,6 +202,8 @@ def test_a_dead_disk_without_a_mirror_costs_only_its_volumes(disks: int) -> None
         command = f"disk replace {DISKS[0]} {DISKS[2]}"
         assert "in use" in host.ctl(f"{command} --yes", FAILED).errors
         assert lost.unpublish().ok and lost.unstage().ok
+        assert raw.name in host.ctl(f"{command} --yes", FAILED).errors.splitlines()[-1]
+        assert raw.unpublish().ok and raw.unstage().ok
         assert "claim shop/orders" in host.ctl(command, USAGE).out
         host.change(command)
         host.await_all_well()
@@ -210,6 +212,11 @@ def test_a_dead_disk_without_a_mirror_costs_only_its_volumes(disks: int) -> None
         assert disks == 1 or host.shell("head -1 /dev/vg/kept") == "kept"
         host.fill("new")
         assert "Nothing" in host.change(command)
+        if disks == 2:
+            host.attach(DISKS[0])
+            assert "its old data" in host.ctl(f"setup --yes --disk {DISKS[0]}", FAILED).errors
+            host.shell(f"wipefs --all {DISKS[0]}")
+            host.change(f"setup --disk {DISKS[0]}")
 
 
 def test_a_leg_returns_and_a_host_starts_without_one() -> None:
