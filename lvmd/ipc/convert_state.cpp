@@ -78,6 +78,7 @@ model::PhysicalVolume pv_from_proto(const internal::PhysicalVolume& from) {
                            .paths = {from.paths().begin(), from.paths().end()},
                            .hidden = from.hidden(),
                            .has_failed_leg = from.has_failed_leg(),
+                           .has_shrunk = from.has_shrunk(),
                            .tags = {from.tags().begin(), from.tags().end()}};
   to.free_areas.reserve(static_cast<std::size_t>(from.free_areas_extents_size()));
   for (const std::uint64_t area : from.free_areas_extents()) to.free_areas.push_back({area});
@@ -208,6 +209,7 @@ internal::VolumeGroup to_proto_without_volumes(const model::VolumeGroup& group) 
     pv.mutable_paths()->Assign(from.paths.begin(), from.paths.end());
     pv.set_hidden(from.hidden);
     pv.set_has_failed_leg(from.has_failed_leg);
+    pv.set_has_shrunk(from.has_shrunk);
     pv.mutable_tags()->Assign(from.tags.begin(), from.tags.end());
   }
   return to;

@@ -85,6 +85,10 @@ Condition condition_of_pool(const VolumeGroup& group, const LogicalVolume& pool)
 }
 
 Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) {
+  for (const std::uint32_t disk : lv.disks)
+    if (lv.disk_access < DiskAccess::kDegraded && disk < group.physical_volumes.size() &&
+        group.physical_volumes[disk].has_shrunk)
+      return condition_of(group, group.physical_volumes[disk]);
   if (lv.disk_access == DiskAccess::kComplete) return {};
   if (lv.disk_access == DiskAccess::kSharedDisk)
     return degraded("LegsShareDisk",
@@ -99,8 +103,13 @@ Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) 
   if (lv.disk_access == DiskAccess::kStale)
     return unusable(
         kDiskReconnected,
-        "a disk has left the host and returned, and writes may be lost. lvmd reconnects each "
-        "volume as soon as nothing uses it: restart its pods, or unmount it and mount it again");
+        fmt::format(
+            "a disk has left the host and returned, and writes may be lost. lvmd reconnects each "
+            "volume as soon as nothing uses it: restart its pods, or unmount it and mount it "
+            "again{}",
+            lv.redundancy
+                ? ". While it is unused, see `lvmctl status`: a failed leg needs another step"
+                : ""));
   Condition cause;
   for (std::uint32_t disk = 0; disk < group.physical_volumes.size(); ++disk)
     if (const PhysicalVolume& pv = group.physical_volumes[disk];
@@ -211,6 +220,12 @@ Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
     return unusable("DiskReturned", fmt::format("disk {0} has returned, but LVM has marked it as "
                                                 "missing: run `lvmctl disk reattach {0}`",
                                                 name));
+  if (pv.has_shrunk)
+    return degraded(
+        "DiskShrunk",
+        fmt::format("disk {0} is smaller than its PV, so IO beyond its end fails: restore its size "
+                    "and check the data, or, if no volume uses that part, run `pvresize {0}`",
+                    name));
   if (pv.has_failed_leg)
     return degraded("DiskFailed",
                     fmt::format("disk {0} has had IO errors: run `lvmctl disk replace {0} "

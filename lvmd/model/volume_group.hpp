@@ -36,6 +36,8 @@ struct PhysicalVolume {
   bool hidden = false;
   // The kernel has stopped using a RAID leg on the disk.
   bool has_failed_leg = false;
+  // The disk is too small for the extents of the PV.
+  bool has_shrunk = false;
   std::vector<std::string> tags{};
 
   friend bool operator==(const PhysicalVolume&, const PhysicalVolume&) = default;

@@ -219,6 +219,19 @@ def test_a_private_copy_of_the_mounts_does_not_keep_a_volume(node: DiskHost) -> 
     ok(used.unstage())
 
 
+def test_a_disk_that_has_shrunk_is_not_healthy() -> None:
+    """[P-COND-1]"""
+    with disk_host(0) as host:
+        disk = host.shell("truncate -s 200M /root/disk && losetup --find --show /root/disk")
+        host.change(f"setup --disk {disk} --pool-size 0")
+        host.ctl("create data 160Mi")
+        host.shell(f"truncate -s 100M /root/disk && losetup --set-capacity {disk}")
+        host.await_status("smaller than its PV")
+        assert host.json("describe data")["condition"]["reason"] == "DiskShrunk"
+        host.shell(f"truncate -s 200M /root/disk && losetup --set-capacity {disk}")
+        host.await_all_well()
+
+
 def test_a_link_names_a_disk_among_the_options_of_lvcreate() -> None:
     """[P-DISK-10]"""
     with disk_host(2, "--pool-size 0") as host:

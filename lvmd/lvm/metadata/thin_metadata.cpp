@@ -90,7 +90,8 @@ class ThinTrees {
     auto next = pool_.thin_ids.begin();
     const bool is_intact = walk(root, value_bytes, [&](std::uint64_t id, std::uint64_t value) {
       values.push_back(value);
-      return next != pool_.thin_ids.end() && *next++ == id;
+      if (next == pool_.thin_ids.end()) return false;
+      return *next++ == id;
     });
     if (!is_intact || next != pool_.thin_ids.end()) values.clear();
     return values;

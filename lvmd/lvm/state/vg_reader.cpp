@@ -1,6 +1,7 @@
 #include "lvmd/lvm/state/vg_reader.hpp"
 
 #include <fmt/format.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lvmd/lvm/metadata/group_parser.hpp"
 #include "lvmd/lvm/report/report_reader.hpp"
 #include "lvmd/lvm/state/active_volumes.hpp"
@@ -127,6 +129,15 @@ void add_host_state(model::VolumeGroup& group, const model::VgAccess& access) {
     pv.hidden = pv.missing && pv.paths.empty() && access.hidden.contains(pv.id);
     if (pv.hidden) pv.paths = {access.hidden.at(pv.id)};
     if (!pv.paths.empty()) pv.paths = identify_disk(pv.paths.front()).paths;
+    if (pv.missing) continue;
+    const dev_t disk = device_number_of(pv.device);
+    const auto sectors =
+        parse_number<std::uint64_t>(
+            first_line(fmt::format("/sys/dev/block/{}:{}/size", major(disk), minor(disk))))
+            .value_or(0);
+    // A disk that leaves has the size 0. The label of a PV precedes its extents.
+    pv.has_shrunk =
+        sectors != 0 && sectors * model::kSectorSize <= to_bytes(pv.size, group.extent_size).value;
   }
   for (model::LogicalVolume& lv : group.logical_volumes)
     if (lv.role == model::LvRole::kThinPool && !lv.pool_condition)

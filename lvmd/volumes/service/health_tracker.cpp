@@ -86,7 +86,11 @@ std::vector<std::string> unmonitored_pools(const model::VolumeGroup& group,
 std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
                                         const model::ClassCatalog& catalog) {
   std::vector<GroupWarning> warnings;
-  if (const auto degraded = model::degraded_volumes(group); !degraded.empty())
+  auto degraded = model::degraded_volumes(group);
+  std::erase_if(degraded, [&group](const std::string& name) {
+    return group.find(name)->disk_access == model::DiskAccess::kStale;
+  });
+  if (!degraded.empty())
     warnings.push_back(
         {.subject = "degraded volumes",
          .text = fmt::format("volume group {} has degraded volumes ({}): {}", group.name,
