@@ -49,6 +49,8 @@ nav:
           - guides/io-limits.md
           - guides/growing-pools.md
           - guides/mkfs-options.md
+          - guides/schedule-backups.md
+          - guides/revert.md
   - Operations:
       - operations/troubleshooting.md
       - operations/monitoring.md

@@ -3,8 +3,12 @@
 
 #include <algorithm>
 #include <ctime>
+#include <map>
 
 #include "lib/api/names.hpp"
+#include "lib/base/files.hpp"
+#include "lib/base/this_process.hpp"
+#include "lib/base/timestamp.hpp"
 #include "lvmctl/repository.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/volumes.hpp"
@@ -24,6 +28,30 @@ std::string new_backup_id(const Volume& volume) {
                      fmt::gmtime(std::time(nullptr)), new_uuid().substr(0, 6));
 }
 
+// Hosts can share a repository and the names of their volumes, and often have the same host name.
+std::string this_host() {
+  const std::string id = first_line("/etc/machine-id");
+  return (id.empty() ? host_name() : id) + "/";
+}
+
+std::string source_of(const Volume& volume) {
+  return this_host() + volume.volume_group + "/" + volume.name();
+}
+
+// Returns the scheduled backups of this host, oldest first, by their schedule and their volume.
+std::map<std::pair<std::string, std::string>, std::vector<v1::Backup>> scheduled_series(
+    std::vector<v1::Backup> backups, const std::string& schedule) {
+  std::ranges::stable_sort(backups, {},
+                           [](const v1::Backup& one) { return parse_time(one.time()); });
+  std::map<std::pair<std::string, std::string>, std::vector<v1::Backup>> series;
+  const std::string host = this_host();
+  for (v1::Backup& backup : backups)
+    if (!backup.schedule().empty() && (schedule.empty() || backup.schedule() == schedule) &&
+        backup.source().starts_with(host) && parse_time(backup.time()))
+      series[{backup.schedule(), backup.source()}].push_back(std::move(backup));
+  return series;
+}
+
 std::string mode_name(v1::Mode mode) { return mode == v1::MODE_BLOCKS ? "blocks" : "files"; }
 
 Json backup_json(const v1::Backup& backup) {
@@ -33,6 +61,7 @@ Json backup_json(const v1::Backup& backup) {
           {"encrypted", backup.encrypted()},
           {"mode", mode_name(backup.mode())},
           {"content", backup.block_volume() ? "raw block" : backup.fs_type()},
+          {"schedule", backup.schedule()},
           {"resticSnapshot", backup.snapshot_id()}};
 }
 
@@ -105,18 +134,21 @@ Status back_up(const Options& options) {
   if (needs_snapshot) {
     // udev does not read a volume that has a UUID as its name.
     source.name = new_uuid();
-    RETURN_IF_ERROR(copy(daemon, volume, source.name, "ro", 0, std::string{kTemporaryTag} + id));
+    RETURN_IF_ERROR(copy(daemon, volume, source.name, "ro", 0, id));
   }
   auto request = client::make_volume_request<v1::StartBackupRequest>(source);
   request.set_id(id);
   if (options.mode != "auto")
     request.set_mode(options.mode == "files" ? v1::MODE_FILES : v1::MODE_BLOCKS);
   request.set_verify(options.verify);
+  request.set_schedule(options.schedule);
+  if (!options.schedule.empty()) request.set_source(source_of(volume));
   const auto done = repository.back_up(request);
   if (needs_snapshot)
-    if (const auto removed = remove(daemon, source); !removed)
-      note(fmt::format("warning: the temporary snapshot is left ({}): run `lvmctl remove {}`",
-                       removed.error().message, source.name));
+    if (const auto removed = remove(daemon, source);
+        !removed && removed.error().code != Code::kNotFound)
+      note(fmt::format("warning: lvmd will remove the temporary snapshot {} later: {}", source.name,
+                       removed.error().message));
   if (!done) {
     // The user does not know the temporary snapshot that lvmd names.
     std::string message = done.error().message;
@@ -141,7 +173,11 @@ Status restore(const Options& options) {
   auto request = client::make_volume_request<v1::StartRestoreRequest>(target);
   request.set_id(id);
   request.set_backup_id(backup.id());
-  if (const auto done = repository.restore(request); !done)
+  const auto done = repository.restore(request);
+  // No other attempt can fill this volume.
+  if (!done && done.error().code == Code::kOutOfRange && remove(daemon, target))
+    return fail(Code::kFailedPrecondition, "{}", done.error().message);
+  if (!done)
     return fail(done.error().code, "{}; repeat the command, or remove the incomplete volume {}",
                 done.error().message, target.name);
   return report(daemon, options, target,
@@ -153,7 +189,8 @@ Status list_backups(const Options& options) {
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
   ASSIGN_OR_RETURN(auto repository, Repository::open(daemon, options.repository));
   ASSIGN_OR_RETURN(const auto backups, repository.list());
-  std::vector<Row> rows{{"ID", "TIME (UTC)", "SIZE", "MODE", "CONTENT", "RESTIC SNAPSHOT"}};
+  std::vector<Row> rows{
+      {"ID", "TIME (UTC)", "SIZE", "MODE", "CONTENT", "SCHEDULE", "RESTIC SNAPSHOT"}};
   Json listed = Json::array();
   std::string ids;
   for (const v1::Backup& backup : backups) {
@@ -162,10 +199,11 @@ Status list_backups(const Options& options) {
     std::string time = backup.time().substr(0, std::string_view{"2006-01-02T15:04:05"}.size());
     std::ranges::replace(time, 'T', ' ');
     rows.push_back({backup.id(), time, format_size(usable_bytes(backup)), mode_name(backup.mode()),
-                    listed.back()["content"].get<std::string>(), backup.snapshot_id()});
+                    listed.back()["content"].get<std::string>(), backup.schedule(),
+                    backup.snapshot_id()});
   }
   if (options.format != Format::kWide)
-    for (Row& row : rows) row.pop_back();
+    for (Row& row : rows) row.resize(row.size() - 2);
   if (is_structured(options.format))
     print(serialize(listed, options.format));
   else
@@ -214,6 +252,46 @@ Status delete_backup(const Options& options) {
   defer_signals();
   RETURN_IF_ERROR(repository.remove(backup.id()));
   report_backup(options, backup.id(), fmt::format("Deleted backup {}.", backup.id()));
+  return {};
+}
+
+Status prune_backups(const Options& options) {
+  if (options.keep.is_empty())
+    return fail(Code::kInvalidArgument,
+                "say what to keep, with --keep-last, --keep-hourly, --keep-daily or --keep-weekly");
+  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
+  std::string only_source;
+  if (!options.volume.empty()) {
+    ASSIGN_OR_RETURN(const auto volume, daemon.volume(options.volume, ""));
+    only_source = source_of(volume);
+  }
+  ASSIGN_OR_RETURN(auto repository, Repository::open(daemon, options.repository));
+  ASSIGN_OR_RETURN(auto backups, repository.list());
+  std::vector<std::string> expired;
+  std::size_t count = 0;
+  for (const auto& [key, series] : scheduled_series(std::move(backups), options.schedule)) {
+    if (!only_source.empty() && key.second != only_source) continue;
+    count += series.size();
+    std::vector<std::int64_t> times;
+    for (const v1::Backup& backup : series)
+      times.push_back(parse_time(backup.time()).value_or(UnixTime{}).seconds);
+    for (const std::size_t index : expired_backups(times, options.keep, std::time(nullptr)))
+      expired.push_back(series[index].id());
+  }
+  note(fmt::format("Keeping {} of {} scheduled backups.", count - expired.size(), count));
+  if (!options.dry_run && !expired.empty())
+    RETURN_IF_ERROR(
+        confirm(options.yes, fmt::format("Delete {} from {} permanently?",
+                                         printable(fmt::format("{}", fmt::join(expired, ", "))),
+                                         repository.location())));
+  defer_signals();
+  for (const std::string& id : expired) {
+    if (!options.dry_run) RETURN_IF_ERROR(repository.remove(id));
+    if (!is_structured(options.format))
+      report_backup(options, id,
+                    fmt::format("{} backup {}.", options.dry_run ? "Would delete" : "Deleted", id));
+  }
+  if (is_structured(options.format)) print(serialize(expired, options.format));
   return {};
 }
 

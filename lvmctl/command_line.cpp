@@ -212,6 +212,12 @@ void CommandLine::add_volume_commands() {
   add_name(clone);
   clone.add_option("--size", options_.size, "default: that of the source")->type_name("SIZE");
 
+  CLI::App& revert =
+      command(app_, "revert", "roll a thin volume back to one of its snapshots", &revert_volume);
+  add_volume(revert);
+  revert.add_option("SNAPSHOT", options_.name, "a snapshot of the volume")->required();
+  add_yes(revert);
+  add_force(revert);
   CLI::App& remove = command(app_, "remove", "remove a volume and its data", &remove_volume);
   add_volume(remove);
   add_yes(remove);
@@ -268,11 +274,13 @@ void CommandLine::add_backup_commands() {
     return app.add_option("BACKUP", options_.backup_id, "an id from `lvmctl backup list`");
   };
   CLI::App& backup = command(
-      app_, "backup", "back up a thin volume; list, check, export or delete backups", &back_up);
+      app_, "backup", "back up a volume; list, check, export, delete or prune backups", &back_up);
   add_volume(backup)->required(false);
   one_of(backup.add_option("--mode", options_.mode, "what to copy; auto prefers files"),
          {"auto", "files", "blocks"});
   backup.add_flag("--verify", options_.verify, "read the backup back from the repository");
+  backup.add_option("--schedule", options_.schedule, "permit `backup prune` to delete the backup")
+      ->type_name("NAME");
   CLI::App& list = command(backup, "list", "list the backups of a repository", &list_backups);
   CLI::App& check =
       command(backup, "check", "read all data of one backup, or of all", &check_backups);
@@ -281,6 +289,19 @@ void CommandLine::add_backup_commands() {
   add_backup(remove)->required();
   add_yes(remove);
 
+  CLI::App& prune =
+      command(backup, "prune", "delete old scheduled backups of this host", &prune_backups);
+  add_volume(prune)->required(false)->description("default: all volumes");
+  prune.add_option("--schedule", options_.schedule, "default: all schedules")->type_name("NAME");
+  for (const auto& [name, count, what] :
+       {std::tuple{"--keep-last", &options_.keep.last, "keep the last N backups"},
+        {"--keep-hourly", &options_.keep.hourly, "keep one backup for each of the last N hours"},
+        {"--keep-daily", &options_.keep.daily, "the same for days, in UTC"},
+        {"--keep-weekly", &options_.keep.weekly, "the same for weeks"}})
+    prune.add_option(name, *count, what)
+        ->check(CLI::Range(0, 100000).description(""))
+        ->type_name("N");
+  add_plan_options(prune);
   CLI::App& restore = command(app_, "restore", "restore a backup to a new volume", &ctl::restore);
   add_backup(restore)->required();
   restore.add_option("NAME", options_.name, "the name of the new volume")->required();
@@ -289,7 +310,8 @@ void CommandLine::add_backup_commands() {
   for (const AttributeKind& kind : kAttributeKinds)
     if (kind.member != &VolumeAttributes::encryption) add_attribute(restore, kind);
   restore.add_option("--size", options_.size, "default: that of the backup")->type_name("SIZE");
-  for (CLI::App* const app : {&backup, &list, &check, &remove, &restore}) add_repository(*app);
+  for (CLI::App* const app : {&backup, &list, &check, &remove, &prune, &restore})
+    add_repository(*app);
   add_export_commands(backup);
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/api/retention.hpp"
 #include "lib/base/io_limits.hpp"
 #include "lib/base/result.hpp"
 #include "lvmctl/daemon.hpp"
@@ -78,6 +79,8 @@ struct Options {
   std::string backup_id;
   std::string mode = "auto";
   bool verify = false;
+  std::string schedule;
+  Retention keep;
 
   std::string disk;
   std::string new_disk;
@@ -111,6 +114,7 @@ struct Options {
 [[nodiscard]] Status resize_volume(const Options& options);
 [[nodiscard]] Status snapshot_volume(const Options& options);
 [[nodiscard]] Status clone_volume(const Options& options);
+[[nodiscard]] Status revert_volume(const Options& options);
 [[nodiscard]] Status remove_volume(const Options& options);
 [[nodiscard]] Status mount_volume(const Options& options);
 [[nodiscard]] Status unmount_volume(const Options& options);
@@ -122,6 +126,7 @@ struct Options {
 [[nodiscard]] Status list_backups(const Options& options);
 [[nodiscard]] Status check_backups(const Options& options);
 [[nodiscard]] Status delete_backup(const Options& options);
+[[nodiscard]] Status prune_backups(const Options& options);
 
 [[nodiscard]] Status export_volumes(const Options& options);
 [[nodiscard]] Status export_backups(const Options& options);

@@ -45,11 +45,10 @@ class Daemon {
 
   // Makes a unary call, for example call<proto::LVService>(&Stub::CreateLV, request).
   template <typename Service, typename Request, typename Response>
-  [[nodiscard]] Result<Response> call(grpc::Status (Service::Stub::*method)(grpc::ClientContext*,
-                                                                            const Request&,
-                                                                            Response*),
-                                      const Request& request) {
-    auto response = connection_->call(*connection_->stub<Service>(), method, request);
+  [[nodiscard]] Result<Response> call(
+      grpc::Status (Service::Stub::*method)(grpc::ClientContext*, const Request&, Response*),
+      const Request& request, const client::Connection::Metadata& metadata = {}) {
+    auto response = connection_->call(*connection_->stub<Service>(), method, request, metadata);
     if (!response) explain(response.error());
     return response;
   }

@@ -280,8 +280,9 @@ std::string check_kubelet(Report& report, const HostConfig& config) {
 void check_volume(Report& report, const v1::VolumeStatus& volume) {
   const std::string& name = volume.name();
   if (is_temporary(volume))
-    report.warn(name + " is a temporary snapshot of `lvmctl backup`",
-                fmt::format("unless that command still runs, run `lvmctl remove {}`", name));
+    report.warn(
+        name + " is a temporary snapshot of `lvmctl backup`",
+        fmt::format("if lvmd does not remove it after that command, run `lvmctl remove {}`", name));
   if (!volume.thin_pool().empty() && is_ext4_in_fstab(volume))
     report.warn(
         fmt::format("/etc/fstab mounts the thin volume {} without lvmd, so a boot after a "

@@ -63,6 +63,7 @@ Error error_of(const v1::Transfer& transfer) {
                       "lvmd reads only a repository that belongs to root: run `chown -R root: {}`",
                       transfer.repository());
   Code code = transfer.error().transient() ? Code::kUnavailable : Code::kFailedPrecondition;
+  if (cause == "SectorSize") code = Code::kOutOfRange;
   if (cause == "SnapshotNotFound") code = Code::kNotFound;
   if (cause == "AccessDenied") code = Code::kPermissionDenied;
   return make_error(code, "{}", transfer.error().message());

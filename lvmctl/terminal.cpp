@@ -88,7 +88,7 @@ void ProgressDisplay::update(const std::string& step, std::uint64_t done, std::u
   const bool is_new = step != step_;
   if (is_new) step_begin_ = now;
   step_ = step;
-  if (!is_terminal_ && !is_new && now - last_line_ < kLineInterval) return;
+  if (!is_terminal_ && !is_new && (done == 0 || now - last_line_ < kLineInterval)) return;
   last_line_ = now;
   const std::string line = progress_line(
       step, done, total, std::chrono::duration_cast<std::chrono::milliseconds>(now - step_begin_),

@@ -1,12 +1,16 @@
 #include "lvmctl/volumes.hpp"
 
 #include <fmt/format.h>
+#include <google/protobuf/util/time_util.h>
 #include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <filesystem>
+#include <thread>
+#include <utility>
 
 #include "lib/api/names.hpp"
+#include "lib/api/reason.hpp"
 #include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/reason.hpp"
@@ -17,6 +21,7 @@
 #include "lvmctl/usage.hpp"
 #include "lvmd.grpc.pb.h"
 #include "lvmd/v1/mount.grpc.pb.h"
+#include "lvmd/v1/volume.grpc.pb.h"
 
 namespace lvmd::ctl {
 namespace {
@@ -31,6 +36,22 @@ Result<bool> expand_file_system(Daemon& daemon, const client::VolumeName& volume
                                          &MountStub::GrowFileSystem,
                                          make_volume_request<v1::GrowFileSystemRequest>(volume)));
   return grown.bytes_after() > grown.bytes_before();
+}
+
+Result<proto::ResizeLVResponse> expand_after_backups(Daemon& daemon,
+                                                     const proto::ResizeLVRequest& request) {
+  for (std::string shown;;) {
+    auto resized = daemon.call<proto::LVService>(&LvStub::ResizeLV, request);
+    if (resized || resized.error().reason != reason::kBackupUnderWay) return resized;
+    if (std::exchange(shown, resized.error().message) != resized.error().message)
+      note("waiting: " + shown);
+    std::this_thread::sleep_for(std::chrono::seconds{2});
+  }
+}
+
+bool is_interrupted(const Error& error) {
+  return error.reason == reason::kWorkerGone || error.reason == reason::kStopping ||
+         error.reason == reconciler_reason::kLvmdUnreachable;
 }
 
 std::string expansion_command(const Volume& volume, const Mount& mount) {
@@ -107,10 +128,10 @@ Status check_name_for_raw_block(std::string_view name) {
 }
 
 Status copy(Daemon& daemon, const Volume& source, const std::string& name,
-            const std::string& access_type, std::uint64_t size_bytes, const std::string& tag) {
-  if (source.status.thin_pool().empty())
+            const std::string& access_type, std::uint64_t size_bytes, const std::string& backup) {
+  if (source.status.thin_pool().empty() && backup.empty())
     return fail(Code::kFailedPrecondition,
-                "volume {} is thick, and snapshots, clones and backups need a volume of a thin "
+                "volume {} is thick, and snapshots and clones need a volume of a thin "
                 "class: `lvmctl status` shows the classes",
                 source.name());
   auto request =
@@ -118,12 +139,13 @@ Status copy(Daemon& daemon, const Volume& source, const std::string& name,
   request.set_source_volume(source.name());
   request.set_access_type(access_type);
   request.set_size_bytes(static_cast<std::int64_t>(size_bytes));
-  if (!tag.empty()) request.add_tags(tag);
+  if (!backup.empty()) request.add_tags(std::string{kTemporaryTag} + backup);
   // lvmd waits longer for the flush of the source than one call does. A repeated call joins the
   // first.
   constexpr int kAttempts = 6;
   for (int attempt = 1;; ++attempt) {
-    const auto copied = daemon.call<proto::LVService>(&LvStub::CreateLVSnapshot, request);
+    const auto copied = daemon.call<proto::LVService>(&LvStub::CreateLVSnapshot, request,
+                                                      {{client::kBackupKey, backup}});
     if (copied) return {};
     if (copied.error().code != Code::kDeadlineExceeded || attempt == kAttempts)
       return std::unexpected(copied.error());
@@ -178,7 +200,7 @@ Status resize_volume(const Options& options) {
   ASSIGN_OR_RETURN(const auto mounts, mounts_of(volume.status));
   auto request = make_volume_request<proto::ResizeLVRequest>(volume.key());
   request.set_size_bytes(static_cast<std::int64_t>(wanted));
-  ASSIGN_OR_RETURN(const auto resized, daemon.call<proto::LVService>(&LvStub::ResizeLV, request));
+  ASSIGN_OR_RETURN(const auto resized, expand_after_backups(daemon, request));
   std::string sentence = fmt::format("Volume {} has {}.", volume.name(),
                                      format_size(static_cast<std::uint64_t>(resized.size_bytes())));
   if (!mounts.empty() && (!volume.status.raw_block() || volume.status.encrypted())) {
@@ -206,6 +228,53 @@ Status resize_volume(const Options& options) {
 Status snapshot_volume(const Options& options) { return copy_volume(options, "ro", "snapshot"); }
 
 Status clone_volume(const Options& options) { return copy_volume(options, "rw", "clone"); }
+
+Status revert_volume(const Options& options) {
+  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
+  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
+  ASSIGN_OR_RETURN(const auto volume, find_volume(node, options.volume, ""));
+  ASSIGN_OR_RETURN(const auto snapshot,
+                   find_volume(node, options.name, volume.status.device_class()));
+  RETURN_IF_ERROR(check_is_ours(options, volume, "revert"));
+  ASSIGN_OR_RETURN(const auto mounts, mounts_of(volume.status));
+  if (!mounts.empty())
+    return fail(Code::kFailedPrecondition, "volume {} is mounted at {}: unmount it first",
+                volume.name(), mounts.front().target);
+  const std::string passphrase =
+      volume.status.encrypted()
+          ? " The passphrase that applies is the one that it had when the snapshot was taken."
+          : "";
+  RETURN_IF_ERROR(
+      confirm(options.yes,
+              fmt::format("Volume {} loses all that was written since snapshot {}.{} Revert it?",
+                          volume.name(), snapshot.name(), passphrase)));
+
+  auto request = make_volume_request<v1::RevertVolumeRequest>(volume.key());
+  request.set_snapshot(snapshot.name());
+  request.set_request_time(google::protobuf::util::TimeUtil::ToString(
+      google::protobuf::util::TimeUtil::GetCurrentTime()));
+  const auto call = [&] {
+    return daemon.call<v1::VolumeService>(&v1::VolumeService::Stub::RevertVolume, request);
+  };
+  // After a crash of lvmd, the same request tells the outcome.
+  constexpr int kAttempts = 60;
+  auto reverted = call();
+  for (int attempt = 1; attempt < kAttempts && !reverted && is_interrupted(reverted.error());
+       ++attempt) {
+    std::this_thread::sleep_for(std::chrono::seconds{1});
+    reverted = call();
+  }
+  if (!reverted && reverted.error().reason == reason::kRequestExpired)
+    return fail(
+        Code::kUnavailable,
+        "the revert was interrupted or overtaken, and has not changed volume {}: repeat the "
+        "command",
+        volume.name());
+  RETURN_IF_ERROR(reverted);
+  return report(daemon, options, volume.key(),
+                fmt::format("Reverted volume {} to snapshot {}.{}", volume.name(), snapshot.name(),
+                            passphrase));
+}
 
 Status remove_volume(const Options& options) {
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));

@@ -7,7 +7,7 @@ configure_file(
   install: true,
   install_dir: unit_dir,
 )
-foreach unit : ['lvmd-reconciler.service', 'lvmd-scrub.service']
+foreach unit : ['lvmd-backup@.service', 'lvmd-reconciler.service', 'lvmd-scrub.service']
   configure_file(
     input: unit + '.in',
     output: unit,
@@ -27,6 +27,7 @@ install_data('flush-at-shutdown', install_dir: libexecdir, install_mode: 'rwxr-x
 install_data(
   'lvmd.socket',
   'lvmd-ro.socket',
+  'lvmd-backup@.timer',
   'lvmd-csi.socket',
   'lvmd-loop.service',
   'lvmd-scrub.timer',

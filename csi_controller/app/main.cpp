@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <iostream>
 #include <memory>
 #include <thread>
@@ -10,6 +11,7 @@
 #include "csi_controller/app/options.hpp"
 #include "csi_controller/app/sidecar_server.hpp"
 #include "csi_controller/kube/kube_object_store.hpp"
+#include "csi_controller/schedule/schedule_run.hpp"
 #include "csi_controller/service/controller_service.hpp"
 #include "csi_controller/service/identity_service.hpp"
 #include "csi_controller/service/node_cleanup.hpp"
@@ -54,11 +56,22 @@ Result<std::unique_ptr<http::Endpoint>> open_endpoint(const std::string& address
   return http::Endpoint::open(std::move(listener.fd), std::move(pages));
 }
 
+// A signal may end it at any time. It is PID 1 in its container, which needs a handler for that.
+Status run_once(const Options& options, const Schedule& schedule) {
+  static_cast<void>(std::signal(SIGTERM, [](int /*signal*/) { std::_Exit(1); }));
+  ASSIGN_OR_RETURN(const auto access, access_of(options));
+  ASSIGN_OR_RETURN(const auto stop, kube::StopSignal::open());
+  kube::HttpClient http{access, stop.fd()};
+  return run_schedule(http, options.controller.driver.group(), schedule);
+}
+
 Status run(const Options& options, const sigset_t& signals) {
   ASSIGN_OR_RETURN(const auto access, access_of(options));
   const Driver& driver = options.controller.driver;
   ASSIGN_OR_RETURN(const auto store, controller::open_object_store(access, driver));
-  Metrics metrics;
+  ASSIGN_OR_RETURN(auto stop_reading, kube::StopSignal::open());
+  const BackupAges ages{access, std::move(stop_reading), options.schedules};
+  Metrics metrics{&ages};
   CallRunner runner{
       [&metrics](std::string_view method, Code code, std::chrono::nanoseconds duration) {
         metrics.call_ended(method, code, duration);
@@ -89,8 +102,9 @@ int main(int argc, char** argv) {
   if (!options) return options.error();
   limit_heap();
   log::init(controller::kProgram, options->log_level);
-  const sigset_t signals = controller::block_signals();
-  const Status done = controller::run(*options, signals);
+  const Status done = options->schedule_to_run
+                          ? controller::run_once(*options, *options->schedule_to_run)
+                          : controller::run(*options, controller::block_signals());
   if (done) return 0;
   log::error(describe(done.error()));
   return 1;

@@ -1,4 +1,10 @@
-controller_app_deps = [controller_kube_dep, http_dep, cli_dep, prometheus_dep]
+controller_app_deps = [
+  controller_kube_dep,
+  controller_schedule_dep,
+  http_dep,
+  cli_dep,
+  prometheus_dep,
+]
 controller_app = static_library(
   'controller_app',
   'metrics.cpp',

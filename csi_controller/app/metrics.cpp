@@ -2,6 +2,8 @@
 
 #include <prometheus/text_serializer.h>
 
+#include <cmath>
+#include <ctime>
 #include <vector>
 
 namespace lvmd::controller {
@@ -17,10 +19,31 @@ prometheus::ClientMetric& add(prometheus::MetricFamily& family, std::size_t valu
   return metric;
 }
 
+// [C-SCHED-3]
+void add_ages(std::vector<prometheus::MetricFamily>& families, const BackupAges& ages) {
+  prometheus::MetricFamily limits = gauge("lvmd_csi_controller_backup_max_age_seconds",
+                                          "The age at which a backup of the schedule is overdue.");
+  for (const Schedule& schedule : ages.schedules())
+    add(limits, static_cast<std::size_t>(schedule.max_age.count())).label = {
+        {.name = "schedule", .value = schedule.name}};
+  families.push_back(std::move(limits));
+  prometheus::MetricFamily family =
+      gauge("lvmd_csi_controller_backup_age_seconds",
+            "Age of the newest complete backup of a scheduled claim, or +Inf if it has none.");
+  for (const auto& [schedule, claims] : ages.newest())
+    for (const auto& [claim, time] : claims) {
+      prometheus::ClientMetric& metric = family.metric.emplace_back();
+      metric.label = {{.name = "schedule", .value = schedule}, {.name = "claim", .value = claim}};
+      metric.gauge.value = time ? static_cast<double>(std::time(nullptr) - *time) : HUGE_VAL;
+    }
+  families.push_back(std::move(family));
+}
+
 }  // namespace
 
-Metrics::Metrics()
-    : calls_(prometheus::BuildCounter()
+Metrics::Metrics(const BackupAges* ages)
+    : ages_(ages),
+      calls_(prometheus::BuildCounter()
                  .Name("lvmd_csi_controller_calls_total")
                  .Help("Calls from the CSI sidecars, by method and result.")
                  .Register(registry_)),
@@ -54,6 +77,7 @@ std::string Metrics::text(const ObjectStore& store) const {
       gauge("lvmd_csi_controller_ready", "Whether the LogicalVolume and Node caches are in sync.");
   add(ready, store.is_ready() ? 1 : 0);
   families.push_back(std::move(ready));
+  if (ages_ != nullptr && !ages_->schedules().empty()) add_ages(families, *ages_);
   return prometheus::TextSerializer{}.Serialize(families);
 }
 

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "csi_controller/schedule/backup_ages.hpp"
 #include "csi_controller/service/object_store.hpp"
 #include "lib/base/error.hpp"
 #include "lib/http/endpoint.hpp"
@@ -20,7 +21,8 @@ namespace lvmd::controller {
 // Thread-safe. No label contains an object name, so the number of series is bounded.
 class Metrics {
  public:
-  Metrics();
+  // `ages` may be null, and must otherwise outlive the object.
+  explicit Metrics(const BackupAges* ages = nullptr);
 
   void call_ended(std::string_view method, Code code, std::chrono::nanoseconds duration);
 
@@ -28,6 +30,7 @@ class Metrics {
   [[nodiscard]] std::string text(const ObjectStore& store) const;
 
  private:
+  const BackupAges* ages_;
   prometheus::Registry registry_;
   prometheus::Family<prometheus::Counter>& calls_;
   prometheus::Family<prometheus::Histogram>& seconds_;

@@ -31,6 +31,30 @@ std::chrono::milliseconds parse_grace_period(const std::string& text) {
                              period ? "must be at least 1s" : period.error().message);
 }
 
+Schedule schedule_in(const char* option, const std::string& text) {
+  auto schedule = parse_schedule(text);
+  if (!schedule) throw CLI::ValidationError(option, schedule.error().message);
+  return *std::move(schedule);
+}
+
+void declare_schedules(CLI::App& app, Options& options) {
+  app.add_option_function<std::vector<std::string>>(
+         "--backup-schedule",
+         [&options](const std::vector<std::string>& texts) {
+           for (const std::string& text : texts)
+             options.schedules.push_back(schedule_in("--backup-schedule", text));
+         },
+         "report the ages of this schedule's backups in the metrics; may be repeated")
+      ->type_name("JSON");
+  app.add_option_function<std::string>(
+         "--run-backup-schedule",
+         [&options](const std::string& text) {
+           options.schedule_to_run = schedule_in("--run-backup-schedule", text);
+         },
+         "serve no calls, but create and delete the snapshots of this schedule once")
+      ->type_name("JSON");
+}
+
 void declare(CLI::App& app, Options& options, std::string& log_level) {
   app.set_version_flag("--version", "csi-controller " LVMD_VERSION);
   app.add_option("--csi-socket", options.csi_socket, "the socket for the sidecars")
@@ -121,6 +145,7 @@ std::expected<Options, int> parse_options(int argc, const char* const* argv, std
       "csi-controller"};
   try {
     declare(app, options, log_level);
+    declare_schedules(app, options);
     app.parse(argc, argv);
     options.log_level = kLogLevels.at(log_level);
     check(options);

@@ -3,8 +3,11 @@
 
 #include <expected>
 #include <iosfwd>
+#include <optional>
 #include <string>
+#include <vector>
 
+#include "csi_controller/schedule/schedule.hpp"
 #include "csi_controller/service/controller_service.hpp"
 #include "csi_controller/service/node_cleanup.hpp"
 #include "lib/base/log.hpp"
@@ -15,6 +18,10 @@ struct Options {
   std::string csi_socket = "/csi/csi.sock";
   ControllerOptions controller{};
   CleanupOptions cleanup{};
+  // The schedules whose backups the metrics describe.
+  std::vector<Schedule> schedules{};
+  // If set, the program runs this schedule once, and does nothing else.
+  std::optional<Schedule> schedule_to_run{};
   // The HTTP address for probes and metrics. If empty, they are not served.
   std::string listen_address{};
   log::Priority log_level = log::Priority::kInfo;

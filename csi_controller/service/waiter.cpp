@@ -107,7 +107,8 @@ RequestOutcome removal_outcome(const LogicalVolume& object, const LogicalVolume&
 
 std::string describe_pending_condition(const LogicalVolume& object) {
   for (const Condition& condition : object.status.conditions)
-    if (api::is_owned_condition(condition.type) && condition.status != api::kTrue)
+    if (api::is_owned_condition(condition.type) && condition.type != api::kRevertedType &&
+        condition.status != api::kTrue)
       return fmt::format("{} is {} ({}): {}", condition.type, condition.status, condition.reason,
                          condition.message);
   return fmt::format("the reconciler of node {} has reported nothing", object.spec.node_name);

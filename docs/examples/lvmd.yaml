@@ -13,7 +13,7 @@ device-classes:
     # lvmd overwrites a removed volume, so that the next one cannot read its data.
     erase: zero
 
-  # Thin volumes take space from a pool when they are written. Snapshots and backups need them.
+  # Thin volumes take space from a pool when they are written. Snapshots and clones need them.
   - name: thin
     volume-group: vg0
     type: thin

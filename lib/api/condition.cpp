@@ -12,7 +12,8 @@ namespace lvmd::inline api {
 
 bool is_owned_condition(std::string_view type) {
   return std::ranges::count(kVolumeConditions, type) > 0 || type == kBackupReadyType ||
-         type == kRestoreReadyType || type == kSnapshotCleanedType || type == kSnapshotDeletedType;
+         type == kRestoreReadyType || type == kSnapshotCleanedType ||
+         type == kSnapshotDeletedType || type == kRevertedType;
 }
 
 Condition make_condition(std::string_view type, std::string_view status, std::string_view reason,

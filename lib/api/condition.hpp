@@ -19,6 +19,8 @@ inline constexpr std::string_view kBackupReadyType = "BackupReady";
 inline constexpr std::string_view kRestoreReadyType = "RestoreReady";
 inline constexpr std::string_view kSnapshotCleanedType = "LVMSnapshotCleaned";
 inline constexpr std::string_view kSnapshotDeletedType = "SnapshotDeleteEnsured";
+// The result of the last request for a revert.
+inline constexpr std::string_view kRevertedType = "Reverted";
 
 inline constexpr std::array kVolumeConditions{kReadyType, kResizedType};
 

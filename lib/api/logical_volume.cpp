@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "lib/api/names.hpp"
+#include "lib/api/snapshot_class.hpp"
 #include "lib/api/text_limit.hpp"
 
 namespace lvmd::inline api {
@@ -103,6 +104,17 @@ bool is_backed_up(const LogicalVolume& volume) {
   const auto& snapshot = volume.status.snapshot;
   return snapshot && is_written_by_lvmd(*snapshot) &&
          (snapshot->operation == Operation::kDelete || is_restorable_backup(*snapshot));
+}
+
+bool wants_backup(const LogicalVolume& object) {
+  return is_snapshot(object) &&
+         (object.spec.backup || annotation_of(object, kSnapshotModeAnnotation) == kOnlineMode);
+}
+
+bool may_lack_volume(const LogicalVolume& object) {
+  const auto& snapshot = object.status.snapshot;
+  return is_backed_up(object) || (snapshot && snapshot->operation == Operation::kBackup &&
+                                  snapshot->phase == SnapshotPhase::kFailed);
 }
 
 bool may_have_snapshot_class(const LogicalVolume& object) { return !object.spec.source.empty(); }

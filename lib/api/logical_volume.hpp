@@ -166,6 +166,9 @@ inline constexpr std::string_view kRestoreFromAnnotation = "lvmd.io/restore-from
 inline constexpr std::string_view kDeviceClassAnnotation = "lvmd.io/device-class";
 // A new value requests a retry of a failed backup, restore or backup deletion [R-ONLINE-6].
 inline constexpr std::string_view kRetryAnnotation = "lvmd.io/retry-requested-at";
+// Together they request a revert: the name or the volume ID of a snapshot, and a time [R-REVERT-1].
+inline constexpr std::string_view kRevertAnnotation = "lvmd.io/revert-to";
+inline constexpr std::string_view kRevertTimeAnnotation = "lvmd.io/revert-requested-at";
 // "NAMESPACE/NAME" of the PersistentVolumeClaim of the volume [C-OBJ-7].
 inline constexpr std::string_view kClaimAnnotation = "lvmd.io/claim";
 
@@ -229,6 +232,12 @@ struct BackupReference {
 // True if the snapshot was backed up to a repository. Its LV is then no longer needed, is never
 // expanded, and is not reported as missing [R-ONLINE-5].
 [[nodiscard]] bool is_backed_up(const LogicalVolume& volume);
+
+// True if the object is a snapshot that was created in order to be backed up [R-ONLINE-17].
+[[nodiscard]] bool wants_backup(const LogicalVolume& object);
+// True if the object's LV need not exist: it was backed up, or its backup has failed, after which
+// lvmd removes a thick snapshot.
+[[nodiscard]] bool may_lack_volume(const LogicalVolume& object);
 
 // True if the object has spec.source, and so may have a VolumeSnapshotClass.
 [[nodiscard]] bool may_have_snapshot_class(const LogicalVolume& object);

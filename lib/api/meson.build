@@ -9,6 +9,7 @@ api = static_library(
   'names.cpp',
   'persistent_volume_record.cpp',
   'quantity.cpp',
+  'retention.cpp',
   'snapshot_class.cpp',
   'text_limit.cpp',
   'transfer.cpp',

@@ -52,6 +52,7 @@ inline constexpr std::string_view kBackupSucceeded = "BackupSucceeded";
 inline constexpr std::string_view kRestoreRunning = "RestoreRunning";
 inline constexpr std::string_view kRestoreSucceeded = "RestoreSucceeded";
 inline constexpr std::string_view kVolumeRemoved = "VolumeRemoved";
+inline constexpr std::string_view kRevertSucceeded = "RevertSucceeded";
 inline constexpr std::string_view kDeleteRunning = "SnapshotDeleteRunning";
 inline constexpr std::string_view kDeleteSucceeded = "SnapshotDeleteSucceeded";
 

@@ -49,6 +49,14 @@ unsigned percentage_of(const TransferProgress& progress) {
   return static_cast<unsigned>(std::min(part, 1.0) * 100);
 }
 
+bool has_given_up(const SnapshotStatus& snapshot) {
+  constexpr std::uint32_t kMaxRetries = 10;
+  // A deletion is retried without limit, so that no stored data remains.
+  if (snapshot.phase != SnapshotPhase::kFailed || snapshot.operation == Operation::kDelete)
+    return false;
+  return !snapshot.error || !snapshot.error->transient || snapshot.attempts > kMaxRetries;
+}
+
 bool has_ended(const Transfer& transfer) {
   return transfer.phase != TransferPhase::kPending && transfer.phase != TransferPhase::kRunning;
 }

@@ -97,6 +97,9 @@ inline constexpr std::string_view kBackupFormatVersion = "lvmd.v1";
 // names its repository and snapshot [R-ONLINE-13].
 [[nodiscard]] bool is_restorable_backup(const SnapshotStatus& snapshot);
 
+// True if the transfer has failed, and the reconciler does not retry it by itself [R-ONLINE-6].
+[[nodiscard]] bool has_given_up(const SnapshotStatus& snapshot);
+
 // Identifies a transfer in lvmd. `id` is the volume ID of the LogicalVolume.
 struct TransferName {
   Operation operation = Operation::kBackup;
@@ -129,6 +132,8 @@ struct Transfer {
   std::string snapshot_id{};
   // The backup that a check was asked for, if it exists.
   std::optional<StoredBackup> backup{};
+  // The size that a restore of this backup needs. 0 if that of the volume is enough.
+  std::int64_t restore_size_bytes = 0;
 
   friend bool operator==(const Transfer&, const Transfer&) = default;
 };

@@ -12,6 +12,7 @@ base = static_library(
   'process.cpp',
   'run_program.cpp',
   'this_process.cpp',
+  'timestamp.cpp',
   'utf8.cpp',
   cpp_args: get_option('tests') ? ['-DLVMD_FAILPOINTS'] : [],
   dependencies: base_deps,

@@ -79,6 +79,10 @@ inline constexpr std::string_view kFileSystemDamaged = "FILE_SYSTEM_DAMAGED";
 inline constexpr std::string_view kVolumeWritable = "VOLUME_WRITABLE";
 inline constexpr std::string_view kVolumeReadOnly = "VOLUME_READ_ONLY";
 inline constexpr std::string_view kTransferNotFound = "TRANSFER_NOT_FOUND";
+// The LV to revert to is not a snapshot of the volume.
+inline constexpr std::string_view kNotOwnSnapshot = "NOT_OWN_SNAPSHOT";
+// The revert was requested too long ago, or has been attempted before.
+inline constexpr std::string_view kRequestExpired = "REQUEST_EXPIRED";
 // A transfer with that ID exists, but does not match the request.
 inline constexpr std::string_view kTransferDiffers = "TRANSFER_DIFFERS";
 inline constexpr std::string_view kTooManyTransfers = "TOO_MANY_TRANSFERS";
@@ -100,6 +104,8 @@ inline constexpr std::string_view kTooManyMounters = "TOO_MANY_MOUNTERS";
 inline constexpr std::string_view kMounterGone = "MOUNTER_GONE";
 inline constexpr std::string_view kMountUnderWay = "MOUNT_UNDER_WAY";
 inline constexpr std::string_view kRestoreUnderWay = "RESTORE_UNDER_WAY";
+// The thick volume has a temporary snapshot.
+inline constexpr std::string_view kBackupUnderWay = "BACKUP_UNDER_WAY";
 // The mover is the process that copies the data of a transfer.
 inline constexpr std::string_view kMoverNotStarted = "MOVER_NOT_STARTED";
 // A file system of the host is full or read-only.

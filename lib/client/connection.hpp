@@ -20,10 +20,11 @@
 
 namespace lvmd::client {
 
-// Metadata of the calls that create volumes [P-OWNER-2, P-TAG-10, P-XFER-25].
+// Metadata of the calls that create volumes [P-OWNER-2, P-TAG-10, P-XFER-25, P-SNAP-16].
 inline constexpr const char* kOwnerKey = "lvmd-owner";
 inline constexpr const char* kClaimKey = "lvmd-claim";
 inline constexpr const char* kRestoreKey = "lvmd-restore";
+inline constexpr const char* kBackupKey = "lvmd-backup";
 
 // Thread-safe. A failed call returns lvmd's code, message, reason and metadata. If the connection
 // fails, the call returns Unavailable with the reason LVMD_UNREACHABLE.

@@ -190,14 +190,26 @@ class LvmdClient final : public VolumeService {
 
   Result<Quantity> create_snapshot(const VolumeName& volume, const std::string& source,
                                    const std::string& access_type, Quantity size,
-                                   const std::string& owner, const std::string& claim) override {
+                                   const std::string& owner, const std::string& claim,
+                                   const std::string& backup) override {
     auto request = make_volume_request<proto::CreateLVSnapshotRequest>(volume);
     request.set_source_volume(source);
     request.set_access_type(access_type);
     request.set_size_bytes(size.value);
-    ASSIGN_OR_RETURN(const auto created, lvmd_.call(*volumes_, &Volumes::CreateLVSnapshot, request,
-                                                    {{kOwnerKey, owner}, {kClaimKey, claim}}));
+    ASSIGN_OR_RETURN(const auto created,
+                     lvmd_.call(*volumes_, &Volumes::CreateLVSnapshot, request,
+                                {{kOwnerKey, owner}, {kClaimKey, claim}, {kBackupKey, backup}}));
     return Quantity{created.snapshot().size_bytes()};
+  }
+
+  Status revert(const VolumeName& volume, const std::string& snapshot,
+                const std::string& request_time) override {
+    auto request = make_volume_request<v1::RevertVolumeRequest>(volume);
+    request.set_snapshot(snapshot);
+    request.set_request_time(request_time);
+    return status_of(
+        needing("a revert", lvmd_.call(*lvmd_.stub<v1::VolumeService>(),
+                                       &v1::VolumeService::Stub::RevertVolume, request)));
   }
 
   Result<Quantity> resize(const VolumeName& volume, Quantity size) override {

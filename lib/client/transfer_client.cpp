@@ -59,6 +59,7 @@ Transfer transfer_from(const v1::Transfer& proto) {
                     .progress = {.total_bytes = proto.progress().total_bytes(),
                                  .done_bytes = proto.progress().done_bytes()},
                     .snapshot_id = proto.snapshot_id()};
+  transfer.restore_size_bytes = static_cast<std::int64_t>(proto.restore_size_bytes());
   if (proto.has_error())
     transfer.error = TransferError{.code = proto.error().code(),
                                    .reason = proto.error().reason(),

@@ -70,12 +70,17 @@ class VolumeService {
   // for the attributes.
   [[nodiscard]] virtual Result<Quantity> create(const NewVolume& wanted) = 0;
 
-  // Like create(), for a snapshot of the volume `source`. `access_type` is "ro" or "rw".
+  // Like create(), for a snapshot of the volume `source`. `access_type` is "ro" or "rw". With
+  // the id of a `backup`, the snapshot is temporary, and the source may be thick [P-SNAP-16].
   [[nodiscard]] virtual Result<Quantity> create_snapshot(const VolumeName& volume,
                                                          const std::string& source,
                                                          const std::string& access_type,
                                                          Quantity size, const std::string& owner,
-                                                         const std::string& claim = {}) = 0;
+                                                         const std::string& claim = {},
+                                                         const std::string& backup = {}) = 0;
+  // Reverts the volume at most once for each `request_time` [P-REVERT-1, P-REVERT-2].
+  [[nodiscard]] virtual Status revert(const VolumeName& volume, const std::string& snapshot,
+                                      const std::string& request_time) = 0;
 
   // Expands the volume and returns its actual size. Never shrinks it.
   [[nodiscard]] virtual Result<Quantity> resize(const VolumeName& volume, Quantity size) = 0;

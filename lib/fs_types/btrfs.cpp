@@ -168,6 +168,7 @@ extern constexpr FsType kBtrfs{
     .min_mkfs_mib = 109,
     .min_pvc_mib = 200,
     .min_expanded_mib = 256,
+    .overhead_mib = 80,
     .mkfs_options = "-f",
     .mkfs_uuid_option = "-U ",
     .repair_command = "btrfs rescue super-recover",

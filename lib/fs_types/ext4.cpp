@@ -216,6 +216,14 @@ extern constexpr FsType kExt4{
     .aliases = ext4::kAliases,
     .min_mkfs_mib = 1,
     .min_pvc_mib = 32,
+    .overhead_mib = 3,
+    .largest_sector = [](std::string_view head) -> std::uint64_t {
+      const Sector superblock = sector_in(head, 2);
+      const std::uint64_t magic = Field<std::uint16_t, std::endian::little>{56}.in(superblock);
+      const std::uint64_t log_block_size =
+          Field<std::uint32_t, std::endian::little>{24}.in(superblock);
+      return magic == 0xef53 && log_block_size <= 6 ? 1024U << log_block_size : 0;
+    },
     // -F does not ask before it formats a whole device. Data volumes need no blocks reserved for
     // root.
     .mkfs_options = "-F -m 0",

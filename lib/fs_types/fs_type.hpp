@@ -69,6 +69,11 @@ struct FsType {
   std::int64_t min_pvc_mib = 0;
   // The smallest size to which the kernel expands the file system.
   std::int64_t min_expanded_mib = 0;
+  // An upper bound for what a new file system takes for itself, beyond 15 % of the device.
+  std::uint64_t overhead_mib = 0;
+  // Optional. Returns the largest sector, in bytes, on which the file system mounts, or 0 if `head`
+  // is not its beginning.
+  std::uint64_t (*largest_sector)(std::string_view head) = nullptr;
   // Options of mkfs, separated by spaces. The UUID is appended to `mkfs_uuid_option`.
   std::string_view mkfs_options;
   std::string_view mkfs_uuid_option;

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstring>
 #include <optional>
+#include <string_view>
 
 namespace lvmd::fs_types {
 
@@ -19,6 +20,14 @@ using Sector = std::array<char, kSectorSize>;
   Sector sector{};
   const auto offset = static_cast<off_t>(number * kSectorSize);
   if (::pread(fd, sector.data(), sector.size(), offset) != std::ssize(sector)) return std::nullopt;
+  return sector;
+}
+
+// Returns zeros for what lies beyond the end of `bytes`.
+[[nodiscard]] inline Sector sector_in(std::string_view bytes, std::size_t number) {
+  Sector sector{};
+  if (number * kSectorSize < bytes.size())
+    bytes.copy(sector.data(), sector.size(), number * kSectorSize);
   return sector;
 }
 

@@ -204,6 +204,11 @@ extern constexpr FsType kXfs{
     .name = "xfs",
     .min_mkfs_mib = 300,
     .min_pvc_mib = 300,
+    .overhead_mib = 64,
+    .largest_sector = [](std::string_view head) -> std::uint64_t {
+      constexpr Field<std::uint16_t> kSectorBytes{102};
+      return head.starts_with("XFSB") ? kSectorBytes.in(sector_in(head, 0)) : 0;
+    },
     // The extents that an expansion has added can hold an old signature.
     .mkfs_options = "-f",
     .mkfs_uuid_option = "-m uuid=",

@@ -270,6 +270,13 @@ void read_erase(YamlMapping& mapping, DeviceClass& device_class) {
   }
 }
 
+void read_backup_reserve(YamlMapping& mapping, DeviceClass& device_class) {
+  const auto percent = mapping.whole_number("backup-reserve-percent", 100);
+  if (!percent) return;
+  if (*percent == 0) mapping.error("backup-reserve-percent", "must be at least 1");
+  device_class.backup_reserve_percent = static_cast<std::uint32_t>(*percent);
+}
+
 DeviceClass read_device_class(YamlMapping& mapping) {
   DeviceClass device_class;
   device_class.name = read_class_name(mapping);
@@ -277,6 +284,7 @@ DeviceClass read_device_class(YamlMapping& mapping) {
   device_class.is_default = mapping.boolean("default").value_or(false);
   read_thin_pool(mapping, device_class);
   read_layout(mapping, device_class);
+  read_backup_reserve(mapping, device_class);
   read_spare(mapping, device_class);
   read_erase(mapping, device_class);
   mapping.report_unknown_keys();

@@ -65,6 +65,8 @@ struct DeviceClass {
   Erase erase = Erase::kNone;
   // The maximum erase speed in MiB/s; never 0.
   std::uint32_t erase_rate_mib = kDefaultEraseRateMib;
+  // The space of a thick volume's temporary snapshot, in percent of the volume [P-SNAP-16].
+  std::uint32_t backup_reserve_percent = 20;
 
   [[nodiscard]] bool is_thin() const { return thin_pool.has_value(); }
 

@@ -35,6 +35,15 @@ std::optional<ErasureKind> erasure_of(const LogicalVolume& lv) {
   return std::nullopt;
 }
 
+std::string replacement_name(std::uint64_t seqno) {
+  return fmt::format("{}{:011x}e", kErasurePrefix, seqno);
+}
+
+bool has_reserved_name(const LogicalVolume& lv) {
+  return erasure_of(lv) ||
+         (lv.name.starts_with(kErasurePrefix) && is_object_uid(lv.name) && lv.name.back() == 'e');
+}
+
 Status check_erase_is_zero(const ClassCatalog& catalog, std::string_view volume_group) {
   for (const DeviceClass& device_class : catalog.device_classes)
     if (device_class.volume_group == volume_group && !device_class.is_thin() &&

@@ -31,6 +31,12 @@ enum class ErasureKind : char { kZero = '0', kDiscard = 'd', kFreeSpace = 'f' };
 // Returns nullopt unless `lv` is being erased or is waiting to be erased.
 [[nodiscard]] std::optional<ErasureKind> erasure_of(const LogicalVolume& lv);
 
+// Returns the name of the LV that a revert builds to replace a volume [P-REVERT-3]. It has the same
+// reserved prefix, but is not erased. `seqno` is that of the volume group before the revert.
+[[nodiscard]] std::string replacement_name(std::uint64_t seqno);
+// True for an LV under erasure, and for a replacement. Clients see neither.
+[[nodiscard]] bool has_reserved_name(const LogicalVolume& lv);
+
 // Returns FailedPrecondition if a thick class of the volume group does not have `erase: zero`.
 // Zeroing the free space is pointless then, because the next removed volume leaves data in it.
 [[nodiscard]] Status check_erase_is_zero(const ClassCatalog& catalog,

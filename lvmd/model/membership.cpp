@@ -10,7 +10,7 @@
 namespace lvmd::model {
 
 bool is_volume_of(const LogicalVolume& lv, const DeviceClass& device_class) {
-  if (erasure_of(lv)) return false;
+  if (has_reserved_name(lv)) return false;
   switch (lv.role) {
     case LvRole::kPlain:
     case LvRole::kCowSnapshot:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/reason.hpp"
+#include "lib/base/timestamp.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::model {
@@ -30,6 +31,16 @@ Status check_snapshot_class(const DeviceClass& device_class) {
               device_class.name)
       .because(reason::kThickSnapshot)
       .with(key::kDeviceClass, device_class.name);
+}
+
+Status check_revert(const std::string& snapshot, const std::string& request_time) {
+  constexpr std::size_t kLongestTime = 35;
+  RETURN_IF_ERROR(check_lv_name("snapshot", snapshot));
+  if (request_time.size() <= kLongestTime && parse_time(request_time)) return {};
+  const std::string shown = request_time.substr(0, kLongestTime);
+  return fail(Code::kInvalidArgument,
+              "request_time \"{}\" is not a time such as 2026-01-31T12:00:00Z", shown)
+      .about("request_time", shown);
 }
 
 Result<std::vector<std::string>> distinct_tags(const std::vector<std::string>& tags) {

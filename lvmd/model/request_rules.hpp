@@ -14,6 +14,8 @@ namespace lvmd::model {
 
 // Returns Unimplemented for a thick class: only thin classes support snapshots [P-SNAP-1].
 [[nodiscard]] Status check_snapshot_class(const DeviceClass& device_class);
+// Returns InvalidArgument unless the snapshot is a valid name and the time a valid timestamp.
+[[nodiscard]] Status check_revert(const std::string& snapshot, const std::string& request_time);
 // Validates the tags for a new volume and removes duplicates [P-NAME-4, P-NAME-5, P-NAME-6].
 [[nodiscard]] Result<std::vector<std::string>> distinct_tags(const std::vector<std::string>& tags);
 // `name` must be empty or name a configured lvcreate option class [P-CLASS-6].

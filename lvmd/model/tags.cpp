@@ -22,12 +22,15 @@ constexpr std::string_view kSource = "src";
 constexpr std::string_view kAccess = "access";
 constexpr std::string_view kRestore = "restore";
 constexpr std::string_view kRestored = "restored";
+constexpr std::string_view kBackup = "backup";
 constexpr std::string_view kClaim = "claim";
 constexpr std::string_view kPersistentVolume = "pv";
 // LVM does not permit a comma in a tag.
 constexpr char kIoSeparator = '/';
 constexpr std::array<std::string_view, 5> kIdentity{kClass, kSize, kOption, kSource, kAccess};
 constexpr std::size_t kMaxKey = 32;
+
+}  // namespace
 
 std::optional<std::string_view> find_value(std::span<const std::string> tags,
                                            std::string_view key) {
@@ -39,8 +42,6 @@ std::optional<std::string_view> find_value(std::span<const std::string> tags,
 std::string private_tag(std::string_view key, std::string_view value) {
   return fmt::format("{}{}={}", kPrivateTagPrefix, key, value);
 }
-
-}  // namespace
 
 bool is_private_tag(std::string_view tag) { return tag.starts_with(kPrivateTagPrefix); }
 
@@ -103,6 +104,18 @@ std::optional<std::string_view> restore_completed(std::span<const std::string> t
   return find_value(tags, kRestored);
 }
 
+std::string backup_tag(std::string_view id) { return private_tag(kBackup, id); }
+
+std::optional<std::string_view> backup_of(std::span<const std::string> tags) {
+  return find_value(tags, kBackup);
+}
+
+std::string source_of(const LogicalVolume& lv) {
+  if (const auto source = find_value(lv.tags, kSource)) return std::string{*source};
+  // For LVM, a reverted volume is a copy of its snapshot.
+  return find_value(lv.tags, kRevertedKey) ? "" : lv.origin;
+}
+
 std::string owner_tag(std::string_view owner) { return private_tag(kOwnerKey, owner); }
 
 std::optional<std::string_view> owner_of(std::span<const std::string> tags) {
@@ -135,7 +148,8 @@ ContentRecord content_of(const LogicalVolume& lv) {
   ContentRecord content{.fs_type = std::string{find_value(lv.tags, kFileSystemKey).value_or("")}};
   const auto mode = find_value(lv.tags, kModeKey);
   // TopoLVM, and an administrator who takes a snapshot, set no tags.
-  const bool is_csi = is_object_uid(lv.name) || is_object_uid(lv.origin);
+  const bool is_csi =
+      is_object_uid(lv.name) || (is_object_uid(lv.origin) && !find_value(lv.tags, kRevertedKey));
   if (mode == "block")
     content.mode = VolumeMode::kBlock;
   else if (content.fs_type.empty() && (mode || is_csi))

@@ -60,6 +60,24 @@ struct CreationRecord {
 [[nodiscard]] std::optional<std::string_view> restore_begun(std::span<const std::string> tags);
 [[nodiscard]] std::optional<std::string_view> restore_completed(std::span<const std::string> tags);
 
+// Build and parse the mutable tag of a snapshot that exists only for the backup `id` [P-SNAP-16].
+[[nodiscard]] std::string backup_tag(std::string_view id);
+[[nodiscard]] std::optional<std::string_view> backup_of(std::span<const std::string> tags);
+
+// The keys of the mutable tags of a revert [P-REVERT-2, P-REVERT-3]: the time of the last request
+// that lvmd has attempted, the last one that it has carried out, and the lineage.
+inline constexpr std::string_view kRevertKey = "revert";
+inline constexpr std::string_view kRevertedKey = "reverted";
+inline constexpr std::string_view kLineageKey = "lineage";
+
+// Returns "lvmd.v1:KEY=VALUE".
+[[nodiscard]] std::string private_tag(std::string_view key, std::string_view value);
+// Returns the value of the private tag with this key.
+[[nodiscard]] std::optional<std::string_view> find_value(std::span<const std::string> tags,
+                                                         std::string_view key);
+// The volume of which `lv` was created as a snapshot or a clone, or "". It may no longer exist.
+[[nodiscard]] std::string source_of(const LogicalVolume& lv);
+
 inline constexpr std::string_view kOwnerKey = "owner";
 // The maximum length of an owner, in characters.
 inline constexpr std::size_t kMaxOwnerLength = 256;

@@ -109,7 +109,7 @@ spec:
     - name: ownTypes
       expression: >-
         ['Ready', 'Resized', 'BackupReady', 'RestoreReady', 'LVMSnapshotCleaned',
-        'SnapshotDeleteEnsured']
+        'SnapshotDeleteEnsured', 'Reverted']
     - name: oldConditions
       expression: variables.oldStatus.?conditions.orValue([])
     - name: newConditions

@@ -4,7 +4,7 @@ Version: %{lvmd_version}
 Release: 1
 Summary: Service that manages LVM volumes for Kubernetes and other clients
 License: Apache-2.0
-Requires: lvm2 >= 2.03.11, device-mapper-persistent-data, systemd, systemd-udev, kmod, e2fsprogs, xfsprogs
+Requires: lvm2 >= 2.03.11, device-mapper-persistent-data, systemd, systemd-udev, kmod, curl, e2fsprogs, xfsprogs
 Recommends: ca-certificates
 
 %global debug_package %{nil}

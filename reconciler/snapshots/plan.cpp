@@ -18,9 +18,6 @@ Step write_if_changed(const LogicalVolume& desired, SnapshotUpdate report) {
   return WriteSnapshotStatus{std::move(report)};
 }
 
-// The number of automatic retries of a transfer after transient failures [R-ONLINE-6].
-constexpr std::uint32_t kMaxRetries = 10;
-
 bool same_but_progress(SnapshotStatus a, const SnapshotStatus& b) {
   a.progress = b.progress;
   a.message = b.message;
@@ -99,13 +96,11 @@ Step plan_running(const LogicalVolume& desired, const SnapshotObserved& observed
   SnapshotStatus reported = advance(now, *observed.transfer);
   if (reported == now || (same_but_progress(reported, now) && !observed.progress_due))
     return AwaitTransfer{now.operation};
-  return WriteSnapshotStatus{snapshot_update(desired, std::move(reported))};
-}
-
-// A deletion is retried without limit, so that no stored data remains.
-bool may_be_tried_again(const SnapshotStatus& now) {
-  if (now.operation == Operation::kDelete) return true;
-  return now.error && now.error->transient && now.attempts <= kMaxRetries;
+  SnapshotUpdate update = snapshot_update(desired, std::move(reported));
+  // csi-controller then makes a restored volume that large.
+  if (const Quantity needed{observed.transfer->restore_size_bytes}; needed.value != 0)
+    update.volume = provisioned_status(desired, needed, needed);
+  return WriteSnapshotStatus{std::move(update)};
 }
 
 Step plan_retry(const LogicalVolume& desired, const SnapshotObserved& observed) {
@@ -113,7 +108,7 @@ Step plan_retry(const LogicalVolume& desired, const SnapshotObserved& observed) 
   const std::string request = retry_request(desired);
   if (!request.empty() && request != now.retry_requested_at)
     return WriteSnapshotStatus{snapshot_update(desired, pending_retry(desired, true))};
-  if (!may_be_tried_again(now)) return Nothing{};
+  if (has_given_up(now)) return Nothing{};
   if (!observed.retry_due) return AwaitRetry{now.attempts};
   return WriteSnapshotStatus{snapshot_update(desired, pending_retry(desired, false))};
 }
@@ -261,7 +256,8 @@ Creation plan_creation(const LogicalVolume& desired, const SnapshotObserved& obs
   if (auto* const step = std::get_if<Step>(&restored))
     return {.mode = CreationMode::kUndecided, .step = std::move(*step)};
   const auto wanted = parse_wanted_size(desired.spec.size);
-  if (!std::get<bool>(restored) || !wanted) return {};
+  if (!std::get<bool>(restored) || !wanted)
+    return {.mode = wants_backup(desired) ? CreationMode::kBackup : CreationMode::kPlain};
   const bool has_source = !source_name(desired).empty();
   const bool is_decided = !desired.restore_from.empty();
   if (has_source && (!is_decided || !volume.size)) {

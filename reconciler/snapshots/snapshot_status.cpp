@@ -8,6 +8,7 @@
 #include "lib/api/condition.hpp"
 #include "lib/api/reason.hpp"
 #include "lib/api/text_limit.hpp"
+#include "lib/base/reason.hpp"
 #include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/object_progress.hpp"
 
@@ -185,10 +186,15 @@ std::optional<Transfer> refused_transfer(Operation operation, const Error& error
   const bool is_waiting = is_transient(error.code) || error.code == Code::kResourceExhausted ||
                           error.code == Code::kUnimplemented;
   if (is_waiting) return std::nullopt;
+  std::string message = describe(error);
+  if (operation == Operation::kBackup && error.reason == reason::kVolumeNotFound)
+    message +=
+        ". lvmd removes the snapshot of a thick volume after an overflow, a failed backup or ten "
+        "minutes without a backup: create a new snapshot";
   return Transfer{.phase = TransferPhase::kFailed,
                   .error = TransferError{.code = std::string{words_of(operation).failed_code},
                                          .reason = camel_case(reason_of(error)),
-                                         .message = describe(error),
+                                         .message = std::move(message),
                                          .transient = error.code == Code::kInternal}};
 }
 

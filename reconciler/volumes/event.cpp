@@ -50,6 +50,13 @@ std::optional<Event> transfer_event(const VolumeStatus& before, const VolumeStat
 
 std::optional<Event> event_of(const LogicalVolume& before, const VolumeStatus& after) {
   if (auto transfer = transfer_event(before.status, after)) return transfer;
+  if (const Condition* const revert = find_condition(after.conditions, kRevertedType)) {
+    const Condition* const earlier = find_condition(before.status.conditions, kRevertedType);
+    if (earlier == nullptr || earlier->message != revert->message)
+      return Event{.is_warning = revert->status != kTrue,
+                   .reason = revert->status == kTrue ? "Reverted" : "RevertFailed",
+                   .message = revert->message};
+  }
   if (const std::string failure = failure_in(after); !failure.empty()) {
     if (failure == failure_in(before.status)) return std::nullopt;
     return Event{

@@ -92,6 +92,8 @@ struct VolumeObserved {
   std::optional<Import> imported{};
   // The RequireOwnVolume step succeeded.
   bool has_own_volume = false;
+  // lvmd's final response to the Revert step.
+  std::optional<Status> revert{};
 };
 
 }  // namespace lvmd::reconciler

@@ -4,6 +4,7 @@
 
 #include "lib/api/names.hpp"
 #include "lib/api/reason.hpp"
+#include "lib/api/text_limit.hpp"
 #include "lib/base/attributes.hpp"
 #include "lib/base/io_limits.hpp"
 #include "reconciler/volumes/failure.hpp"
@@ -121,7 +122,9 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
       return UnmetPrecondition{std::move(*unmet)};
   }
   if (!desired.has_metadata || desired.uid.empty()) return AddFinalizer{};  // [R-CREATE-1, R-REC-1]
-  if (!observed.size && is_snapshot) return CreateSnapshot{observed.source->volume_id, size};
+  if (!observed.size && is_snapshot)
+    return CreateSnapshot{observed.source->volume_id, size,
+                          constraint.creation == CreationMode::kBackup ? desired.volume_id() : ""};
   if (!observed.size) return Create{size};                    // [R-CREATE-3]
   if (needs_limits(desired, observed)) return SetIoLimits{};  // [R-ATTR-2]
   return write_with_limits(desired,
@@ -164,6 +167,31 @@ std::optional<VolumeStep> plan_import(const LogicalVolume& desired, const Volume
   return WriteStatus{provisioned_status(desired, *observed.size, size)};
 }
 
+// The condition's message begins with the request, so that each request gets one response.
+std::optional<VolumeStep> plan_revert(const LogicalVolume& desired,
+                                      const VolumeObserved& observed) {
+  const std::string snapshot = annotation_of(desired, kRevertAnnotation);
+  if (snapshot.empty()) return std::nullopt;
+  const std::string request =
+      fmt::format("request of \"{}\" for snapshot {}: ",
+                  truncate_text(annotation_of(desired, kRevertTimeAnnotation), kStatusFieldBytes),
+                  truncate_text(snapshot, kStatusFieldBytes));
+  const Condition* const last = find_condition(desired.status.conditions, kRevertedType);
+  if (last != nullptr && last->message.starts_with(request)) return std::nullopt;
+  if (!observed.revert) return resolve_class(desired, observed).value_or(Revert{});
+  const Status& result = *observed.revert;
+  std::string text = result ? "the volume was reverted" : describe(result.error());
+  if (result && desired.spec.attributes.is_encrypted())
+    text += ", and has the passphrase that it had when the snapshot was taken";
+  VolumeStatus status = desired.status;
+  set_condition(status.conditions,
+                make_condition(kRevertedType, result ? kTrue : kFalse,
+                               result ? std::string{reconciler_reason::kRevertSucceeded}
+                                      : camel_case(reason_of(result.error())),
+                               request + text));
+  return WriteStatus{std::move(status)};
+}
+
 // A backed-up snapshot is never expanded or looked up, because its volume is removed [R-ONLINE-5].
 VolumeStep plan_existing_volume(const LogicalVolume& desired, const VolumeObserved& observed,
                                 Quantity size) {
@@ -195,7 +223,8 @@ VolumeStep plan_volume(const LogicalVolume& desired, const VolumeObserved& obser
     if (auto step = plan_import(desired, observed, constraint, *size)) return std::move(*step);
   if (constraint.withholds_volume_id) return Yield{};
   if (!has_volume(desired)) return plan_create(desired, observed, constraint, *size);
-  if (!desired.has_metadata) return AddFinalizer{};  // [R-PLAN-7]
+  if (!desired.has_metadata) return AddFinalizer{};                         // [R-PLAN-7]
+  if (auto step = plan_revert(desired, observed)) return std::move(*step);  // [R-REVERT-1]
   if (constraint.blocks_expansion) return Yield{};
   VolumeStep step = plan_existing_volume(desired, observed, *size);
   if (constraint.is_enabled && std::holds_alternative<Nothing>(step)) return Yield{};

@@ -14,6 +14,7 @@ namespace lvmd::reconciler {
 
 enum class CreationMode : std::uint8_t {
   kPlain,      // an empty volume, or a snapshot of the source's volume
+  kBackup,     // a snapshot that exists only until it is backed up
   kRestore,    // an empty volume that is then filled from a backup
   kUndecided,  // the snapshot controller needs more information first
 };

@@ -115,6 +115,8 @@ struct CreateSnapshot {
   // The name of the source LV.
   std::string source;
   Quantity size;
+  // The id of the backup for which the snapshot is made, or empty [R-ONLINE-17].
+  std::string backup{};
   friend bool operator==(const CreateSnapshot&, const CreateSnapshot&) = default;
 };
 
@@ -126,6 +128,11 @@ struct Resize {
 
 struct SetIoLimits : NoArguments {
   static constexpr StepTraits kTraits = volume_step("set IO limits").periodic();
+};
+
+// Asks lvmd for the revert that the annotations request. A refusal is a result, and no failure.
+struct Revert : NoArguments {
+  static constexpr StepTraits kTraits = store_step("revert");
 };
 
 // Persists the decision to remove the volume. From then on, the removal cannot be cancelled.
@@ -162,7 +169,7 @@ struct WriteStatus {
 
 using VolumeStep =
     std::variant<Nothing, Yield, AddFinalizer, LookUp, FindImport, RequireOwnVolume, FindClasses,
-                 FindSource, UnmetPrecondition, Create, CreateSnapshot, Resize, SetIoLimits,
+                 FindSource, UnmetPrecondition, Create, CreateSnapshot, Resize, SetIoLimits, Revert,
                  BeginRemoval, Remove, RemoveFinalizer, ClearOwner, Abandon, WriteStatus>;
 
 template <typename... Kinds>

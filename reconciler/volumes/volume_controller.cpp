@@ -4,9 +4,12 @@
 
 #include <utility>
 
+#include "lib/api/names.hpp"
 #include "lib/base/io_limits.hpp"
 #include "lib/base/log.hpp"
+#include "lib/base/timestamp.hpp"
 #include "reconciler/volumes/event.hpp"
+#include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/import.hpp"
 #include "reconciler/volumes/removal.hpp"
 
@@ -148,8 +151,33 @@ Status VolumeController::run(const Create& step) {
 template <>
 Status VolumeController::run(const CreateSnapshot& step) {
   return after_create(service_.create_snapshot(name(), step.source, object().spec.access_type,
-                                               step.size, store_.owner(),
-                                               annotated_claim(object())));
+                                               step.size, store_.owner(), annotated_claim(object()),
+                                               step.backup));
+}
+
+// [R-REVERT-1]
+template <>
+Status VolumeController::run(const Revert& /*step*/) {
+  std::string snapshot = annotation_of(object(), kRevertAnnotation);
+  const std::string time = annotation_of(object(), kRevertTimeAnnotation);
+  if (!parse_time(time)) {
+    observed_.revert =
+        fail(Code::kInvalidArgument,
+             "set the annotation {} to the current time, such as 2026-01-31T12:00:00Z",
+             kRevertTimeAnnotation);
+    return {};
+  }
+  if (is_object_name(snapshot)) {
+    const auto found = store_.reread({object().key.group, snapshot});
+    if (!found && found.error().code != Code::kNotFound) return std::unexpected(found.error());
+    if (found && !found->uid.empty()) snapshot = found->volume_id();
+  }
+  Status result = service_.revert(name(), snapshot, time);
+  // The outcome is unknown, and lvmd tells it when the request is repeated.
+  if (!result && is_transient(result.error().code))
+    return fail(Code::kUnavailable, "{}", result.error().message);
+  observed_.revert = std::move(result);
+  return {};
 }
 
 template <>

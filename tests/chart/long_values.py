@@ -175,6 +175,57 @@ def test_the_classes_of_the_guides(tmp_path: Path, block: str, name: str, parame
     assert f"topolvm.io/{parameter}" in made["StorageClass", name]["parameters"]
 
 
+def schedule(*values: str) -> Objects:
+    """The chart with the schedule `a`, which also has these values."""
+    return render(*(f"--set=backupSchedules.a.{value}" for value in (
+        "cron=@daily", "claimLabels.b=c", "snapshotClass=stored", "keep.last=1", *values)))
+
+
+def schedule_in(container: dict[str, Any]) -> dict[str, Any]:
+    [flag] = [each for each in container["args"] if "backup-schedule=" in each]
+    return dict(json.loads(flag.partition("=")[2]))
+
+
+def test_the_schedule_of_the_guide(tmp_path: Path) -> None:
+    """[C-SCHED-1, C-SCHED-3]"""
+    (tmp_path / "values.yaml").write_text(documents.block("backup-schedule"))
+    values = f"--values={tmp_path / 'values.yaml'}"
+    objects = render(values)
+    spec = objects["CronJob", "lvmd-backup-databases"]["spec"]
+    assert (spec["schedule"], spec["timeZone"], spec["concurrencyPolicy"], spec["suspend"]) == (
+        "0 * * * *", "Etc/UTC", "Forbid", False)
+    [job] = spec["jobTemplate"]["spec"]["template"]["spec"]["containers"]
+    controller = containers(objects)["csi-controller"]
+    assert job["image"] == controller["image"]
+    assert schedule_in(job) == schedule_in(controller) == {
+        "name": "databases", "selector": "backup=databases", "snapshotClass": "stored",
+        "keep": {"hourly": 24, "daily": 7, "weekly": 4}, "maxAge": "2h"}
+    assert render(values, "--set=backupSchedules.databases=null") == render()
+    for part in ("controller", "snapshots"):
+        with pytest.raises(helm.HelmError, match="backupSchedules needs"):
+            render(values, f"--set={part}.enabled=false")
+
+
+@pytest.mark.parametrize(("value", "age"), [
+    ("cron=*/5 * * * *", "2h"), ("cron=@hourly", "2h"), ("cron=0 */6 * * *", "8h"),
+    ("cron=30 2 * * ?", "26h"), ("cron=0 3\\,15 * * *", "26h"), ("cron=0 */6\\,1 * * *", "26h"),
+    ("cron=0 2 * * 1-5", "170h"), ("cron=@weekly", "170h"), ("cron=@monthly", "768h"),
+    ("cron=@yearly", "8760h"), ("maxAge=90m", "90m")])
+def test_when_a_backup_is_overdue(value: str, age: str) -> None:
+    """[C-SCHED-3]"""
+    assert schedule_in(containers(schedule(value))["csi-controller"])["maxAge"] == age
+
+
+@pytest.mark.parametrize(("value", "named"), [
+    ("cron=* * * *", "cron"), ("cron=@every 1h", "cron"), ("keep.last=0", "keep"),
+    ("keep.daily=-1", "daily"), ("keep.monthly=1", "monthly"), ("claimLabels.b=c d", "claimLabels"),
+    ("claimLabels=null", "claimLabels"), ("snapshotClass=", "snapshotClass"), ("maxAge=1d", "maxAge"),
+    ("maxAge=0h", "maxAge"), ("namespaces=shop", "namespaces"), ("kept.last=1", "kept")])
+def test_the_schema_names_a_wrong_value_of_a_schedule(value: str, named: str) -> None:
+    with pytest.raises(helm.HelmError, match=f"(?s)specifications of the schema.*{named}"):
+        schedule(value)
+
+
 def test_what_gitops_tools_need() -> None:
     digest = "@sha256:" + "0" * 64
     objects = render(

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Mapping
 from typing import Any
 
+from tests import documents
+from tests.e2e.kubernetes_document import run_block
 from tools.testbed.cluster import objects, fixture
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.cluster_node import ClusterNode
@@ -120,6 +123,25 @@ class ClaimCase(Case):
     def snapshot_content(self, name: str) -> dict[str, Any] | None:
         """The VolumeSnapshotContent."""
         return self.fixture.plane.read(f"{_SNAPSHOTS}/volumesnapshotcontents/{name}")
+
+    def revert(self, claim: Claim, snapshot: str) -> tuple[str, str]:
+        """Requests a revert to the VolumeSnapshot as the guide does. Returns `revert_result`."""
+        # Two requests must differ in their time, which has whole seconds.
+        time.sleep(1)
+        block = documents.block("revert-claim").replace("-n shop", "-n default")
+        done = run_block(self.fixture.plane, block.replace("pvc data", f"pvc {claim.name}")
+                         .replace("before-upgrade", snapshot))
+        self.assertEqual(done.returncode, 0, done.stdout)
+        return self.revert_result(claim)
+
+    def revert_result(self, claim: Claim) -> tuple[str, str]:
+        """Waits for the condition Reverted of the last request. Returns its status and reason."""
+        requested = claim.logical_volume()["metadata"]["annotations"]["lvmd.io/revert-requested-at"]
+        self.eventually(f"the request of {requested} has a result",
+                        lambda: requested in claim.condition("Reverted").get("message", ""),
+                        self.shown(claim))
+        result = claim.condition("Reverted")
+        return result["status"], result["reason"]
 
     def assert_removed(self, claim: Claim, handle: str) -> None:
         """Waits until nothing of the claim's volume is left: its objects, its LV, and its mounts

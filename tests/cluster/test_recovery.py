@@ -113,6 +113,35 @@ class Objects(RecoveryCase):
         claim.delete()
         self.wait_for_volumes({})
 
+    @pytest.mark.long
+    def test_a_revert_is_not_repeated(self) -> None:
+        """Restored objects have the annotations of a request, but not its result. [R-REVERT-1]"""
+        claim, other = self.written_claim(), self.written_claim("-other")
+        handle = claim.handle()
+        self.create(objects.snapshot(self.name, claim.name))
+        snapshot = self.wait_for_snapshot(self.name)["status"]["snapshotHandle"]
+        old = self.checksum(handle)
+        claim.request("16Mi")
+        volumes = {handle: "16.00m", snapshot: "8.00m", other.handle(): "8.00m"}
+        self.wait_for_volumes(volumes)
+        self.assertEqual(self.revert(other, self.name), ("False", "NotOwnSnapshot"))
+
+        def check_survives_restore(text: str, result: tuple[str, str]) -> None:
+            self.fixture.node.shell(f"echo {text} | dd of=/dev/{VOLUME_GROUP}/{handle} conv=fsync")
+            written = self.checksum(handle)
+            self.create_again(self.lose_objects())
+            self.assertEqual((self.revert_result(claim), self.checksum(handle)), (result, written))
+            self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=120s")
+
+        holder = self.hold(f"--property=StandardInput=file:/dev/{VOLUME_GROUP}/{handle}")
+        self.assertEqual(self.revert(claim, self.name), ("False", "VolumeInUse"))
+        self.fixture.node.shell(f"systemctl stop {holder}")
+        check_survives_restore("refused", ("False", "RequestExpired"))
+        for text in ("first", "second"):
+            self.assertEqual(self.revert(claim, self.name), ("True", "RevertSucceeded"))
+            self.assertEqual((self.checksum(handle), self.volumes()), (old, volumes))
+            check_survives_restore(text, ("True", "RevertSucceeded"))
+
     def lose_objects(self, older: bool = False) -> list[dict[str, Any]]:
         saved = self.get(OBJECTS)["items"]
         self.fixture.reconciler.stop()

@@ -15,7 +15,7 @@ NODE_PATH = f"/api/v1/nodes/{NODE}"
 TIME = "2026-01-31T12:00:00Z"
 LONG_TIME = f"2026-01-31T12:00:00.{'0' * 256}Z"
 OWN_TYPES = ("Ready", "Resized", "BackupReady", "RestoreReady", "LVMSnapshotCleaned",
-             "SnapshotDeleteEnsured")
+             "SnapshotDeleteEnsured", "Reverted")
 LIMITS = {
     "snapshot.repository": 4096,
     **dict.fromkeys(("message", "csiFailure.message", "snapshot.message",

@@ -7,6 +7,7 @@
 
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/membership.hpp"
 #include "lvmd/model/tags.hpp"
 
 namespace lvmd::fakes {
@@ -18,12 +19,6 @@ using model::LvRole;
 
 constexpr Bytes kExtentSize{std::uint64_t{4} << 20U};
 constexpr std::uint32_t kDeviceMapperMajor = 253;
-
-bool belongs_to(const LogicalVolume& lv, const model::DeviceClass& device_class) {
-  if (device_class.thin_pool)
-    return lv.role == LvRole::kThin && lv.pool == device_class.thin_pool->name;
-  return lv.role == LvRole::kPlain || lv.role == LvRole::kCowSnapshot;
-}
 
 std::string attributes(const LogicalVolume& lv) {
   const char permission = lv.writable ? 'w' : 'r';
@@ -68,7 +63,8 @@ Status compare_tagged(const LogicalVolume& lv, const model::CreationRecord& foun
 
 Status compare_untagged(const LogicalVolume& lv, const model::DeviceClass& device_class,
                         const Spec& spec) {
-  if (!belongs_to(lv, device_class)) return differs(lv, "device_class", device_class.name, "none");
+  if (!is_volume_of(lv, device_class))
+    return differs(lv, "device_class", device_class.name, "none");
   if (lv.origin != spec.creation.source)
     return differs(lv, "source_volume", spec.creation.source, lv.origin);
   if (lv.writable == (spec.creation.access_type == "ro"))
@@ -126,6 +122,7 @@ Result<std::optional<LogicalVolume>> FakeGroup::apply(const internal::WorkerRequ
       return remove_volume(request.remove());
     case internal::WorkerRequest::kTags:
       return change_tags(request.tags());
+    case internal::WorkerRequest::kRevert:
     case internal::WorkerRequest::kHiddenAcknowledged:
     case internal::WorkerRequest::kRecover:
     case internal::WorkerRequest::CALL_NOT_SET:
@@ -277,7 +274,7 @@ Result<std::optional<LogicalVolume>> FakeGroup::resize(const internal::ResizeVol
   const auto device_class = usable_class(request.device_class());
   if (!device_class) return std::unexpected(device_class.error());
   LogicalVolume* const lv = find(request.name());
-  if (lv == nullptr || !belongs_to(*lv, **device_class))
+  if (lv == nullptr || !is_volume_of(*lv, **device_class))
     return fail(Code::kNotFound, "logical volume {} is not found", request.name());
   if (request.size_bytes() <= lv->size.value) return *lv;
   const Bytes size = rounded(request.size_bytes(), lv->stripes);
@@ -296,7 +293,7 @@ Result<std::optional<LogicalVolume>> FakeGroup::remove_volume(
   if (!device_class) return std::unexpected(device_class.error());
   const LogicalVolume* const lv = find(request.name());
   if (lv == nullptr) return fail(Code::kNotFound, "logical volume {} is not found", request.name());
-  if (!belongs_to(*lv, **device_class))
+  if (!is_volume_of(*lv, **device_class))
     return fail(Code::kFailedPrecondition, "{} is a {}, not a volume of device class {}", lv->path,
                 lv->segment_type, (*device_class)->name);
   if (lv->device->open_count > 0) return fail(Code::kFailedPrecondition, "{} is in use", lv->path);
@@ -312,7 +309,7 @@ Result<std::optional<LogicalVolume>> FakeGroup::change_tags(const internal::Chan
   if (lv == nullptr)
     return fail(Code::kNotFound, "logical volume {} is not found", request.name())
         .because(reason::kVolumeNotFound);
-  if (*device_class != nullptr && !belongs_to(*lv, **device_class))
+  if (*device_class != nullptr && !is_volume_of(*lv, **device_class))
     return fail(Code::kFailedPrecondition, "{} is not a volume of device class {}", lv->path,
                 (*device_class)->name)
         .because(reason::kNotOfClass);

@@ -38,8 +38,9 @@ LIBRARIES = (
 
 _KERNEL_AND_LIBC = re.compile(
     r"(sys|linux|net|netinet|arpa|bits|asm)/.+\.h"
-    r"|(dirent|dlfcn|endian|err|errno|fcntl|fnmatch|getopt|grp|limits|malloc|mntent|netdb|poll"
-    r"|pthread|pwd|sched|signal|spawn|stdlib|string|strings|syslog|termios|time|unistd|utmpx)\.h"
+    r"|(dirent|dlfcn|endian|err|errno|fcntl|fnmatch|fts|getopt|grp|limits|malloc|mntent|netdb"
+    r"|poll|pthread|pwd|sched|signal|spawn|stdlib|string|strings|syslog|termios|time|unistd"
+    r"|utmpx)\.h"
 )
 _RUNTIME = re.compile(r"lib(c|m|stdc\+\+|gcc_s|pthread|dl|rt)|ld-linux.*")
 

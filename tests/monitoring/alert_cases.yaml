@@ -281,6 +281,49 @@ tests:
                 1 backup(s) on a wait to start. Read the conditions of their LogicalVolumes.
               runbook_url: docs/operations/runbook.md#lvmdbackuppending
 
+  - name: a backup is too old, a claim has none, and a schedule has no claim
+    interval: 1m
+    input_series:
+      - series: lvmd_csi_controller_backup_max_age_seconds{schedule="hourly", pod="a"}
+        values: 7200x30
+      - series: lvmd_csi_controller_backup_max_age_seconds{schedule="hourly", pod="b"}
+        values: 7200x30
+      - series: lvmd_csi_controller_backup_max_age_seconds{schedule="empty", pod="a"}
+        values: 7200x15
+      - series: lvmd_csi_controller_backup_age_seconds{schedule="hourly", claim="shop/old", pod="a"}
+        values: 7260+60x15 60+60x14
+      - series: lvmd_csi_controller_backup_age_seconds{schedule="hourly", claim="shop/none", pod="a"}
+        values: Inf+0x15 60+60x14
+      # One replica cannot read the objects any more.
+      - series: lvmd_csi_controller_backup_age_seconds{schedule="hourly", claim="shop/new", pod="a"}
+        values: 7260+60x30
+      - series: lvmd_csi_controller_backup_age_seconds{schedule="hourly", claim="shop/new", pod="b"}
+        values: 0+60x30
+    alert_rule_test:
+      - {alertname: LvmdBackupOverdue, eval_time: 14m, exp_alerts: []}
+      - alertname: LvmdBackupOverdue
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {schedule: hourly, claim: shop/old, severity: warning}
+            exp_annotations:
+              summary: A scheduled backup is overdue.
+              description: >-
+                The schedule hourly has no recent backup of shop/old. Read the log of its last job.
+              runbook_url: docs/operations/runbook.md#lvmdbackupoverdue
+          - exp_labels: {schedule: hourly, claim: shop/none, severity: warning}
+            exp_annotations:
+              summary: A scheduled backup is overdue.
+              description: >-
+                The schedule hourly has no recent backup of shop/none. Read the log of its last job.
+              runbook_url: docs/operations/runbook.md#lvmdbackupoverdue
+          - exp_labels: {schedule: empty, severity: warning}
+            exp_annotations:
+              summary: A scheduled backup is overdue.
+              description: >-
+                The schedule empty has no recent backup of any claim. Read the log of its last job.
+              runbook_url: docs/operations/runbook.md#lvmdbackupoverdue
+      - {alertname: LvmdBackupOverdue, eval_time: 30m, exp_alerts: []}
+
   - name: lvmd is stopped
     interval: 1m
     input_series:

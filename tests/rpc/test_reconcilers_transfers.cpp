@@ -120,7 +120,7 @@ struct World {
 };
 
 client::RepositoryAccess access() {
-  return {.location = "s3:https://minio/b",
+  return {.location = "s3:https://minio/bucket",
           .settings = {.ca_certificates = "pem",
                        .options = {{"s3.region", "eu"}},
                        .credentials = {.password = "geheim", .access_key_id = "id"},
@@ -143,7 +143,7 @@ TEST_CASE("a backup is requested with all settings of the location [R-ONLINE-5, 
   CHECK(sent.id() == "uid-s");
   CHECK(sent.name() == "uid-s");
   CHECK(sent.device_class() == "thin");
-  CHECK(sent.repository().location() == "s3:https://minio/b");
+  CHECK(sent.repository().location() == "s3:https://minio/bucket");
   CHECK(sent.repository().ca_certificates() == "pem");
   CHECK(sent.repository().options().at("s3.region") == "eu");
   CHECK(sent.credentials().password() == "geheim");
@@ -227,7 +227,7 @@ TEST_CASE("a check is requested, and its end is awaited [R-STORE-3]", "[rpc]") {
   CHECK(ended->phase == TransferPhase::kSucceeded);
   const v1::StartCheckRequest& sent = world.transfers.check;
   CHECK(sent.id() == "uid-b");
-  CHECK(sent.repository().location() == "s3:https://minio/b");
+  CHECK(sent.repository().location() == "s3:https://minio/bucket");
   CHECK(sent.repository().options().at("s3.region") == "eu");
   CHECK(sent.credentials().password() == "geheim");
   CHECK(sent.deadline_seconds() == 60);

@@ -64,6 +64,29 @@ class DiskHost(AttributesHost):
                           ) == claim.name
         self.shell(f"echo {claim.name} | dd of={claim.data} conv=fsync")
 
+    def changes_of(self, command: str) -> list[int]:
+        """Runs the command, and returns the numbers of the worker's ioctl(2) calls that change a
+        device."""
+        self._trace("", command)
+        calls = self.shell("grep ^ioctl /root/trace").splitlines()
+        return [number for number, call in enumerate(calls, 1)
+                if re.search("DM_(DEV_(SUSPEND|REMOVE|RENAME)|TABLE_LOAD|TARGET_MSG)", call)]
+
+    def kill_before(self, number: int, command: str) -> None:
+        """Runs the command, kills the worker before that ioctl(2), and waits for the recovery."""
+        self._trace(f"-e inject=ioctl:signal=KILL:when={number}", command)
+        self.restart()
+        self.until("test -z \"$(find /var/lib/lvmd/intents/vg -type f ! -name '.*')\"")
+
+    def _trace(self, options: str, command: str) -> None:
+        self.shell("worker=$(cat /run/lvmd/vg.lock); "
+                   f"strace -qq -o /root/trace -e trace=ioctl {options} -p $worker & tracer=$!; "
+                   "until grep -q 'TracerPid:.[1-9]' /proc/$worker/status; do sleep 0.1; done; "
+                   f"{command}; kill $tracer; wait $tracer; true")
+
+    def devices(self) -> list[str]:
+        return sorted(self.shell("dmsetup info -c --noheadings -o name,suspended,tables_loaded").split())
+
     def serials(self) -> list[str]:
         return sorted(disk["serial"] for disk in self.json("disk list"))
 

@@ -23,7 +23,7 @@ REPOSITORIES = "/var/lib/lvmd/repositories"
 PASSWORD = "repository-secret-Tn4Xc8qLd2"
 STOP = "systemctl stop lvmd.service lvmd.socket lvmd-ro.socket"
 DIALOGUE = Path(__file__).with_name("terminal_dialogue.py")
-_PROGRESS = re.compile(r"(opening|mounting|copying|verifying|deleting|completing)\b")
+_PROGRESS = re.compile(r"(opening|mounting|scanning|copying|verifying|deleting|completing)\b")
 _SLOW_SECONDS = 600
 
 
@@ -85,9 +85,9 @@ class Host(Node):
     def volumes(self) -> set[str]:
         return set(self.ctl("list -o name").out.split())
 
-    def fill(self, name: str, data_mib: int = 1) -> str:
-        """Creates and mounts a thin volume with a file of random data. Returns its checksum."""
-        self.ctl(f"create {name} {32 + 2 * data_mib}Mi --class thin")
+    def fill(self, name: str, data_mib: int = 1, device_class: str = "thin") -> str:
+        """Creates and mounts a volume with a file of random data. Returns its checksum."""
+        self.ctl(f"create {name} {32 + 2 * data_mib}Mi --class {device_class}")
         self.ctl(f"mount {name} --format ext4")
         self.shell(f"head -c {data_mib}M /dev/urandom >{MOUNTS}/{name}/file && sync")
         return self.checksum(name)

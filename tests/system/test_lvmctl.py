@@ -36,8 +36,8 @@ def test_setup_makes_two_classes_and_changes_nothing_when_repeated(host: Host) -
     assert host.json(f"setup {DISK}") == {"changed": False, "steps": []}
 
 
-def test_a_volume_is_mounted_expanded_copied_and_removed(host: Host) -> None:
-    """[P-STATUS-2]"""
+def test_a_volume_is_mounted_expanded_copied_reverted_and_removed(host: Host) -> None:
+    """[P-STATUS-2, P-REVERT-1]"""
     checksum = host.fill("life")
     host.ctl("resize life 100Mi")
     assert int(host.shell(f"findmnt -bno SIZE {MOUNTS}/life")) > 80 * MIB
@@ -52,6 +52,10 @@ def test_a_volume_is_mounted_expanded_copied_and_removed(host: Host) -> None:
     assert rows["monday"][4:6] == ["read-only", "life"]
     assert rows["tuesday"][4:6] == ["writable", "monday"]
     host.refuses("remove life --yes", FAILED, f"{MOUNTS}/life", "unmount")
+    host.shell(f"rm {MOUNTS}/life/file")
+    host.ctl("unmount life")
+    host.ctl("revert life monday --yes")
+    assert host.checksum("life") == checksum
     host.ctl("unmount life")
     host.ctl("remove life --yes")
     assert "life" not in host.volumes()
@@ -67,9 +71,9 @@ def test_a_volume_is_removed_only_after_a_yes(host: Host) -> None:
     assert "asked" not in host.volumes()
 
 
-def test_a_backup_is_listed_and_restored(host: Host) -> None:
-    """[P-XFER-27]"""
-    checksum = host.fill("saved")
+def test_a_thick_volume_is_backed_up_and_restored(host: Host) -> None:
+    """[P-XFER-27, P-SNAP-16]"""
+    checksum = host.fill("saved", device_class="thick")
     options = repository("main")
     before = host.volumes()
     backup = host.ctl(f"backup saved {options} -o name")

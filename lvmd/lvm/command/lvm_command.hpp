@@ -62,8 +62,8 @@ class LvmCommand {
   LvmCommand& without_dmeventd();
   [[nodiscard]] bool contacts_dmeventd() const { return contacts_dmeventd_; }
 
-  // Makes lvcreate suspend the source of a snapshot without a flush or a freeze, which the caller
-  // has done. Has no effect unless LvmRunner::can_skip_flush().
+  // Makes LVM suspend the source of a snapshot without a flush or a freeze, which the caller has
+  // done or does not need. Has no effect unless LvmRunner::can_skip_flush().
   LvmCommand& flushed_by_caller();
   [[nodiscard]] bool is_flushed_by_caller() const { return is_flushed_by_caller_; }
 

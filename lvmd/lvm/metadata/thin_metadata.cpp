@@ -26,7 +26,7 @@ constexpr unsigned kTimeBits = 24;
 constexpr std::uint64_t kTimeMask = (1U << kTimeBits) - 1;
 constexpr int kDeepestTree = 8;
 
-std::uint32_t node_checksum(std::string_view bytes) {
+std::uint32_t crc32c(std::string_view bytes) {
   static constexpr auto kCrc32c = [] {
     std::array<std::uint32_t, 256> table{};
     for (std::uint32_t i = 0; i < table.size(); ++i) {
@@ -39,8 +39,31 @@ std::uint32_t node_checksum(std::string_view bytes) {
   std::uint32_t sum = ~0U;
   for (const char c : bytes)
     sum = kCrc32c[(sum ^ static_cast<unsigned char>(c)) & 0xffU] ^ (sum >> 8U);
-  return sum ^ 121107U;
+  return sum;
 }
+
+// A node or the superblock. The alignment permits direct IO.
+struct ThinBlock {
+  // What the kernel adds to the checksum of each kind.
+  static constexpr std::uint32_t kNode = 121107;
+  static constexpr std::uint32_t kSuperblock = 160774;
+
+  alignas(kNodeBytes) std::array<char, kNodeBytes> bytes{};
+
+  [[nodiscard]] std::uint64_t operator()(std::size_t at, std::size_t size) const {
+    std::uint64_t value = 0;
+    while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>(bytes[at + size]);
+    return value;
+  }
+  [[nodiscard]] bool read(int fd, std::uint64_t block) {
+    return ::pread(fd, bytes.data(), kNodeBytes, static_cast<off_t>(block * kNodeBytes)) ==
+               std::ssize(bytes) &&
+           (*this)(8, 8) == block;
+  }
+  [[nodiscard]] bool is_intact(std::uint32_t kind) const {
+    return (*this)(0, 4) == (crc32c({bytes.begin() + 4, bytes.end()}) ^ kind);
+  }
+};
 
 struct BtreeNode {
   bool is_leaf = false;
@@ -81,6 +104,21 @@ class ThinTrees {
                  return node->is_leaf ? visit(entry.first, entry.second)
                                       : walk(entry.second, value_bytes, visit, depth + 1);
                });
+  }
+
+  [[nodiscard]] std::optional<std::uint64_t> look_up(std::uint64_t block, std::size_t value_bytes,
+                                                     std::uint64_t key) const {
+    for (int depth = 0; depth < kDeepestTree; ++depth) {
+      const auto node = read(block, value_bytes);
+      if (!node) break;
+      const auto above = std::ranges::find_if(
+          node->entries, [key](const auto& entry) { return entry.first > key; });
+      if (above == node->entries.begin()) break;
+      const auto [found, value] = *std::prev(above);
+      if (node->is_leaf) return found == key ? std::optional{value} : std::nullopt;
+      block = value;
+    }
+    return std::nullopt;
   }
 
   // Returns the values of a tree whose keys are the pool's thin ids, and nothing for another tree.
@@ -125,21 +163,15 @@ class ThinTrees {
  private:
   [[nodiscard]] std::optional<BtreeNode> read(std::uint64_t block,
                                               std::size_t leaf_value_bytes) const {
-    const std::string bytes = read_at(fd_, block * kNodeBytes, kNodeBytes, "").value_or("");
-    const auto number = [&bytes](std::size_t at, std::size_t size) {
-      std::uint64_t value = 0;
-      while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>(bytes[at + size]);
-      return value;
-    };
-    if (bytes.size() != kNodeBytes || number(8, 8) != block) return std::nullopt;
+    ThinBlock number;
+    if (!number.read(fd_, block)) return std::nullopt;
     BtreeNode node{.is_leaf = number(4, 4) == 2, .entries = {}};
     const std::uint64_t count = number(16, 4);
     const std::uint64_t capacity = number(20, 4);
     const std::size_t value_bytes = node.is_leaf ? leaf_value_bytes : kWordBytes;
     const std::uint64_t values = kNodeHeaderBytes + (capacity * kWordBytes);
     if (number(24, 4) != value_bytes || count > capacity ||
-        values + (capacity * value_bytes) > kNodeBytes ||
-        number(0, 4) != node_checksum(std::string_view{bytes}.substr(4)))
+        values + (capacity * value_bytes) > kNodeBytes || !number.is_intact(ThinBlock::kNode))
       return std::nullopt;
     for (std::size_t i = 0; i < count; ++i)
       node.entries.emplace_back(number(kNodeHeaderBytes + (i * kWordBytes), kWordBytes),
@@ -201,6 +233,41 @@ bool write_mappings(const ThinTrees& trees, std::uint64_t root, std::ostream& xm
 }
 
 }  // namespace
+
+Status visit_thin_chunks(int fd, std::uint64_t thin_id,
+                         const std::function<bool(std::uint64_t, std::uint64_t)>& visit) {
+  constexpr int kAttempts = 1000;
+  // The offsets in struct thin_disk_superblock.
+  constexpr std::size_t kVersion = 40;
+  constexpr std::size_t kMappingRoot = 320;
+  constexpr std::size_t kDetailsRoot = 328;
+  constexpr std::size_t kChunkSectors = 336;
+  const ThinPoolFacts unused;
+  const ThinTrees trees{fd, unused};
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    ThinBlock superblock;
+    if (!superblock.read(fd, 0)) break;
+    if (!superblock.is_intact(ThinBlock::kSuperblock)) continue;
+    const auto root = trees.look_up(superblock(kMappingRoot, 8), kWordBytes, thin_id);
+    const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, thin_id);
+    // The kernel reuses the nodes of a commit only after the next one. It never reuses those below
+    // the root of a volume that does not change.
+    if (ThinBlock again; !again.read(fd, 0) || again.bytes != superblock.bytes) continue;
+    if (!root || !chunks || superblock(kVersion, 4) > 2) break;
+    const std::uint64_t length = superblock(kChunkSectors, 4) * 512;
+    std::uint64_t count = 0;
+    std::uint64_t next = 0;
+    const bool is_intact =
+        trees.walk(*root, kWordBytes, [&](std::uint64_t chunk, std::uint64_t /*mapping*/) {
+          ++count;
+          return chunk >= std::exchange(next, chunk + 1) && visit(chunk * length, length);
+        });
+    if (is_intact && count == *chunks) return {};
+    break;
+  }
+  return fail(Code::kUnavailable, "cannot read the mappings of thin device {} from its pool",
+              thin_id);
+}
 
 Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml) {
   const off_t size = ::lseek(fd, 0, SEEK_END);

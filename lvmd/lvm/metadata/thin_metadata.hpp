@@ -1,4 +1,4 @@
-// Finds the mappings of a thin pool whose superblock is lost [P-DISK-7].
+// Reads the mappings of a thin pool, also if its superblock is lost [P-DISK-7].
 //
 // The kernel never overwrites its B-trees in place, so the metadata has the roots of many commits,
 // and only the superblock names the last one. thin_repair guesses it, but does not know which
@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <ostream>
 #include <set>
 
@@ -27,5 +28,12 @@ struct ThinPoolFacts {
 // since the last snapshot. That is the last commit, unless chunks were discarded. Returns NotFound
 // if there is none.
 [[nodiscard]] Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml);
+
+// Calls `visit` with the offset and the length in bytes of each chunk of a thin volume, in
+// ascending order, until it returns false. The pool may be in use if `fd` has O_DIRECT, but the
+// volume must be flushed and must not change (ADR 57). After an error, the chunks that were visited
+// mean nothing.
+[[nodiscard]] Status visit_thin_chunks(
+    int fd, std::uint64_t thin_id, const std::function<bool(std::uint64_t, std::uint64_t)>& visit);
 
 }  // namespace lvmd::metadata

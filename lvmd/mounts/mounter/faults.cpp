@@ -1,6 +1,9 @@
 #include "lvmd/mounts/mounter/faults.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 
 #include <algorithm>
 #include <thread>
@@ -84,6 +87,34 @@ Status recover_volume(const internal::VolumeDevice& device,
     if (std::chrono::steady_clock::now() - begin > (is_closed ? kReconnectTimeout : kOpenTimeout))
       return std::unexpected(ipc::from_proto(device.problem()));
   }
+}
+
+void thaw_if_abandoned(const filesystem::MountPoint& point, int mount) {
+  const auto volume = point.device ? volume_of(*point.device) : std::nullopt;
+  if (!volume) return;
+  const auto points = mount_points_of(filesystem::to_dev_t(*point.device));
+  // If kubelet's directory is a bind mount, the kernel propagates a copy of each mount.
+  const std::size_t pod = point.target.rfind("/pods/");
+  const std::string own = point.target.substr(pod == std::string::npos ? 0 : pod);
+  if (!points || std::ranges::any_of(*points, [&own](const auto& other) {
+        return !other.target.ends_with(own) && !other.target.ends_with("/globalmount");
+      }))
+    return;
+  const auto control = devmapper::DmControl::open();
+  if (!control) return;
+  const auto lv = control->number_of(model::dm_device_name(volume->volume_group, volume->volume))
+                      .value_or(std::nullopt);
+  // lvmd-flusher records its own freeze there.
+  if (!lv || !read_text(fmt::format("/run/lvmd/{}.flushes/{}", volume->volume_group, *lv)).empty())
+    return;
+  // LVM freezes a volume that it suspends.
+  if (const auto info = control->info(*lv).value_or(std::nullopt); !info || info->state.suspended)
+    return;
+  const UniqueFd root{::openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  if (root && ::ioctl(root.get(), FITHAW, 0) == 0)
+    log::warning(
+        fmt::format("thawed the file system of volume {}/{}, which its last user had left frozen",
+                    volume->volume_group, volume->volume));
 }
 
 void forget_faults_of_mount(const filesystem::MountPoint& point) {

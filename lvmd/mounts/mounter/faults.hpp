@@ -22,6 +22,12 @@ namespace lvmd::mounts::mounter {
 [[nodiscard]] Status recover_volume(const internal::VolumeDevice& device,
                                     const filesystem::KubeletRoot& kubelet);
 
+// Thaws the file system of `point`, unless another pod or mount has it, or lvmd is taking a
+// snapshot [P-MOUNT-30]. `mount` is a descriptor of the mount, which may have O_PATH. Call it
+// before an unmount and after a mount of a device, because a freeze outlives its process and even
+// the last mount.
+void thaw_if_abandoned(const filesystem::MountPoint& point, int mount);
+
 // Call it after an unmount.
 void forget_faults_of_mount(const filesystem::MountPoint& point);
 

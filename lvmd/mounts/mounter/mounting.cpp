@@ -160,6 +160,13 @@ class Mounting {
     }
     if (!*done) return Present{};
     failpoint("mounter.mounted");
+    if (!request_.bind_from)
+      if (const auto mount = open_directory(request_.mount_target, Missing::kLeave))
+        thaw_if_abandoned({.target = mount->path,
+                           .device = volume_.number,
+                           .file_system = {},
+                           .fs_type = fs_type_},
+                          mount->fd.get());
     auto there = present(directory.path);
     if (there && !*there)
       return fail(Code::kAborted, "another process unmounted {} immediately: try again",

@@ -156,6 +156,7 @@ Result<bool> unmount_one(const ListedMount& below, const filesystem::MountTarget
   if (!entry && entry.error().code == Code::kNotFound) return check_gone(below);
   RETURN_IF_ERROR(entry);
   const Numbers numbers = numbers_of(entry->fd.get());
+  thaw_if_abandoned(below.point, entry->fd.get());
   if (kind.is_flushed)
     if (const Status checked = record_lost_writes(below.point, entry->fd.get()); !checked)
       log::warning("cannot check for lost writes: " + checked.error().message);

@@ -1,4 +1,4 @@
-transfer_launcher_deps = [supervisor_dep, transfer_records_dep]
+transfer_launcher_deps = [devmapper_dep, supervisor_dep, transfer_records_dep]
 transfer_launcher = static_library(
   'transfer_launcher',
   'module.cpp',

@@ -52,6 +52,12 @@ internal::MoverSettings settings(const supervisor::ModuleContext& context) {
   settings.set_record_directory(record_directory(context));
   settings.set_cache_directory(kCacheDirectory);
   settings.set_stall_seconds(kStallSeconds);
+  // restic reads both spellings, and curl only the first.
+  for (const auto& [name, other] :
+       {std::pair{"http_proxy", "HTTP_PROXY"}, std::pair{"https_proxy", "HTTPS_PROXY"},
+        std::pair{"no_proxy", "NO_PROXY"}})
+    if (const char* const value = ::secure_getenv(::secure_getenv(other) != nullptr ? other : name))
+      settings.add_proxy_environment(fmt::format("{}={}", name, value));
   settings.set_version(std::string{ipc::version()});
   // The memory limit is a property of the unit, so it applies only with systemd.
   if (sd_booted() > 0) settings.set_memory_limit_bytes(limits.memory_mib << 20U);

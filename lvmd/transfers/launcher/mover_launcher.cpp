@@ -34,6 +34,8 @@ UnitProperty::Pairs devices(const MoverUnit& unit) {
   if (!unit.device) return allowed;
   allowed.emplace_back(fmt::format("/dev/block/{}:{}", unit.device->major, unit.device->minor),
                        unit.device->writable ? "rw" : "r");
+  if (!unit.device->metadata.empty())
+    allowed.emplace_back("/dev/block/" + unit.device->metadata, "r");
   // A backup may contain device nodes: a restore may create them but not open them.
   if (unit.device->writable) {
     allowed.emplace_back("block-*", "m");
@@ -71,7 +73,8 @@ MoverUnit mover_unit(const internal::MoverJob& job, std::string program,
   unit.description += fmt::format(" of {}/{}", job.device().volume_group(), job.device().name());
   unit.device = MoverUnit::Device{.major = job.device().major(),
                                   .minor = job.device().minor(),
-                                  .writable = job.operation() == v1::OPERATION_RESTORE};
+                                  .writable = job.operation() == v1::OPERATION_RESTORE,
+                                  .metadata = job.settings().thin().metadata()};
   return unit;
 }
 

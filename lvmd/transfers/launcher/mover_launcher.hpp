@@ -32,6 +32,8 @@ struct MoverUnit {
     std::uint32_t minor = 0;
     // True for a restore.
     bool writable = false;
+    // For a thin volume, the "MAJOR:MINOR" of its pool's metadata.
+    std::string metadata{};
   };
 
   // For example, "lvmd-transfer-backup-x.service".

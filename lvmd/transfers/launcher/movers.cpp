@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/mman.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,14 +12,21 @@
 
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lib/base/reason.hpp"
+#include "lib/base/split.hpp"
 #include "lvmd/ipc/channel.hpp"
 #include "lvmd/ipc/convert.hpp"
+#include "lvmd/lvm/devmapper/dm_control.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/transfers/record/job.hpp"
 #include "lvmd/transfers/record/location.hpp"
 #include "lvmd/transfers/record/record.hpp"
 #include "lvmd/transfers/record/record_files.hpp"
+
+// sysmacros.h defines these macros, but VolumeDevice has fields with the same names.
+#undef major
+#undef minor
 
 namespace lvmd::transfers {
 namespace {
@@ -57,6 +65,27 @@ Status check_mover_job(const internal::MoverJob& job, const config::TransferSett
 namespace {
 
 Time wall_clock() { return std::chrono::system_clock::now(); }
+
+// The kernel's tables say where the volume's mappings are. Reading them waits for no disk.
+void add_thin_device(internal::MoverJob& job, const std::filesystem::path& sysfs) {
+  auto control = devmapper::DmControl::open();
+  if (!control) return;
+  const auto table_of = [&](unsigned minor_number) {
+    return split(control->table(makedev(job.device().major(), minor_number)).value_or(""), ' ');
+  };
+  // "POOL ID". A third word is an external origin, which provides the unallocated chunks.
+  const auto thin = table_of(job.device().minor());
+  if (thin.size() != 2 ||
+      !first_line(sysfs / "dev/block" / thin[0] / "dm/uuid").ends_with("-tpool"))
+    return;
+  const auto id = parse_number<std::uint64_t>(thin[1]);
+  const auto pool_minor = parse_number<unsigned>(split(thin[0], ':').back());
+  if (!id || !pool_minor) return;
+  const auto pool = table_of(*pool_minor);
+  if (pool.empty()) return;
+  job.mutable_settings()->mutable_thin()->set_metadata(pool.front());
+  job.mutable_settings()->mutable_thin()->set_id(*id);
+}
 
 // Returns a sealed memfd, at offset 0, with the serialized job and its credentials [P-XFER-5].
 Result<UniqueFd> seal_job(const internal::MoverJob& job) {
@@ -128,6 +157,7 @@ void Movers::start(std::uint64_t number, internal::MoverJob& job) {
                           .because(reason::kTooManyTransfers)
                           .with(key::kLimit, spec_.limits.max_running));
   job.set_attempt(*attempt);
+  if (job.has_device()) add_thin_device(job, spec_.sysfs);
   auto sealed = seal_job(job);
   if (!sealed) return send_reply(number, std::unexpected(sealed.error()));
   internal::TransferRecord record = new_record(job, now);

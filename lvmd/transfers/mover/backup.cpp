@@ -1,5 +1,8 @@
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <array>
 #include <utility>
 #include <variant>
 
@@ -8,6 +11,7 @@
 #include "lvmd/transfers/mover/block_stream.hpp"
 #include "lvmd/transfers/mover/task.hpp"
 #include "lvmd/transfers/mover/volume.hpp"
+#include "lvmd/transfers/record/location.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
@@ -31,11 +35,23 @@ TransferFailure unreadable(const Task& task, std::string_view what) {
                           task.volume.name, what))};
 }
 
-StepResult<Snapshot> create_file_backup(const Task& task, const SnapshotTags& tags) {
+StepResult<Snapshot> create_file_backup(const Task& task, SnapshotTags tags) {
   auto mounted = VolumeMount::make(read_only_spec(tags.fs_type));
   if (!mounted)
     return failed(code::kVolumeMount, cause::kMoverFailed,
                   fmt::format("volume {}: {}", task.volume.name, mounted.error().message));
+  ASSIGN_OR_RETURN(const auto needed, size_for_files(task, tags.fs_type));
+  if (needed > tags.size_bytes && task.job.mode() == v1::MODE_AUTO) {
+    log::notice(
+        fmt::format("the files of volume {} may not fit into a new file system of its size: making "
+                    "a block-level backup",
+                    task.volume.name));
+    if (auto unmounted = mounted->unmount(); !unmounted)
+      return failed(code::kVolumeMount, cause::kMoverFailed, unmounted.error().message);
+    tags.mode = v1::MODE_BLOCKS;
+    return create_block_backup(task, tags);
+  }
+  tags.size_bytes = needed;
   task.record().step("copying");
   BackupSummary summary;
   const auto lines = by_lines([&](std::string_view line) -> std::optional<TransferFailure> {
@@ -57,11 +73,8 @@ StepResult<Snapshot> create_file_backup(const Task& task, const SnapshotTags& ta
                                        .expected_exit_codes = {0, kIncomplete},
                                        .on_output = lines,
                                        .on_error = on_error});
-  if (ended && *ended == kIncomplete && !summary.snapshot_id.empty()) {
-    const auto forgotten = task.restic.run(
-        {.name = "forget", .command = task.restic.commands().forget_only(summary.snapshot_id)});
-    RETURN_IF_ERROR(forgotten);
-  }
+  if (ended && *ended == kIncomplete && !summary.snapshot_id.empty())
+    RETURN_IF_ERROR(task.restic.forget({summary.snapshot_id}));
   RETURN_IF_ERROR(ended);
   if (*ended == kIncomplete) return std::unexpected(unreadable(task, "restic skipped some files"));
   if (summary.snapshot_id.empty())
@@ -110,8 +123,17 @@ StepResult<Snapshot> create_snapshot(const Task& task) {
                           .fs_type = task.contents.fs_type.value_or(device.recorded_fs_type()),
                           .size_bytes = task.volume.size_bytes,
                           .block_volume = device.mode() == internal::VolumeDevice::BLOCK,
-                          .encrypted = device.encrypted()};
-  return files ? create_file_backup(task, tags) : create_block_backup(task, tags);
+                          .encrypted = device.encrypted(),
+                          .schedule = task.job.schedule(),
+                          .source = task.job.source()};
+  ASSIGN_OR_RETURN(auto stored,
+                   files ? create_file_backup(task, tags) : create_block_backup(task, tags));
+  // A read that is under way when the snapshot overflows can return newer data without an error.
+  if (const auto valid = check_snapshot(task.job, task.volume); !valid) {
+    RETURN_IF_ERROR(task.restic.forget({stored.id}));
+    return std::unexpected(valid.error());
+  }
+  return stored;
 }
 
 }  // namespace
@@ -125,6 +147,21 @@ std::optional<TransferFailure> update_progress(const Task& task, const StatusMes
   return std::nullopt;
 }
 
+StepResult<void> check_snapshot(const internal::MoverJob& job, const Volume& volume) {
+  if (!job.device().thick_snapshot() || !volume.fd) return {};
+  // The kernel fails every read of an invalid snapshot, but the page cache would hide that.
+  constexpr std::size_t kPageBytes = 4096;
+  alignas(kPageBytes) std::array<char, kPageBytes> page{};
+  static_cast<void>(::fcntl(volume.fd.get(), F_SETFL, O_DIRECT));
+  const bool is_valid = ::pread(volume.fd.get(), page.data(), page.size(), 0) > 0;
+  static_cast<void>(::fcntl(volume.fd.get(), F_SETFL, 0));
+  if (is_valid) return {};
+  return failed(code::kBackup, cause::kSnapshotInvalid,
+                "the temporary snapshot has overflowed, or its disk has failed; an overflow does "
+                "not harm the volume. Make a new backup when there are fewer writes, or raise "
+                "backup-reserve-percent in lvmd.yaml and keep twice that space free");
+}
+
 StepResult<void> back_up(const Task& task) {
   ASSIGN_OR_RETURN(const auto there, task.restic.open());
   if (!there) RETURN_IF_ERROR(task.restic.create_repository());
@@ -133,11 +170,23 @@ StepResult<void> back_up(const Task& task) {
   ASSIGN_OR_RETURN(const auto stored,
                    known.empty() ? create_snapshot(task) : StepResult<Snapshot>{known.front()});
 
+  // A host that ignores the lock may have created the repository again, with another master key.
+  if (!there && !is_local(task.job.repository().location())) {
+    ASSIGN_OR_RETURN(const auto listed, task.restic.snapshots_of(task.job.id()));
+    if (listed.empty())
+      return failed(
+          code::kBackup, cause::kDamaged,
+          fmt::format(
+              "the new repository {} does not list the backup: check it with `restic check`",
+              task.job.repository().location()));
+  }
   const SnapshotTags tags = parse_tags(stored.tags);
   task.transfer().set_snapshot_id(stored.id);
   task.transfer().set_mode(tags.mode);
   task.transfer().set_fs_type(tags.fs_type);
   task.transfer().set_block_volume(tags.block_volume);
+  if (tags.size_bytes > task.volume.size_bytes)
+    task.transfer().set_restore_size_bytes(tags.size_bytes);
   return task.job.verify() ? verify_backup(task, stored) : StepResult<void>{};
 }
 

@@ -10,6 +10,7 @@
 
 #include "lib/base/result.hpp"
 #include "lib/base/unique_fd.hpp"
+#include "lvmd/lvm/allocation/allocation_map.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
 
 namespace lvmd::transfers::mover {
@@ -19,22 +20,27 @@ namespace lvmd::transfers::mover {
 // lvmd considers the volume blank, so an interrupted restore can be retried. Not thread-safe.
 class BlockDevice : public BlockTarget {
  public:
-  // Opens the device exclusively. Calls `on_progress` with the current offset at least once per
-  // MiB, and stops writing if it returns an Error.
+  // Opens the device exclusively. Calls `on_progress` with the number of bytes that it has written
+  // or checked at least once per MiB, and stops writing if it returns an Error.
   [[nodiscard]] static Result<std::unique_ptr<BlockDevice>> open(
       const std::string& path, std::function<Status(std::uint64_t)> on_progress);
+
+  // Makes write() return InvalidArgument, before it writes anything, for a file system or a LUKS2
+  // header that needs smaller sectors.
+  void set_sector_bytes(std::uint64_t bytes) { sector_bytes_ = bytes; }
 
   // Returns OutOfRange if this device is smaller than the one that was backed up.
   [[nodiscard]] Status begin(std::uint64_t device_size) override;
   [[nodiscard]] Status write(std::uint64_t offset, std::string_view bytes) override;
   // Writes the remaining data and flushes the device. Call it after the end of the stream.
-  [[nodiscard]] Status finish();
+  // `allocated` returns the parts of the flushed device that may not be zeros; the default is all.
+  [[nodiscard]] Status finish(const std::function<allocation::Map()>& allocated = {});
 
  private:
   BlockDevice(UniqueFd fd, std::string path, std::uint64_t size,
               std::function<Status(std::uint64_t)> on_progress);
 
-  [[nodiscard]] Status zero_up_to(std::uint64_t offset);
+  [[nodiscard]] Status zero(allocation::Range range);
   // Writes to the device, except for the first and the last MiB, which it buffers.
   [[nodiscard]] Status put(std::uint64_t offset, std::string_view bytes);
   [[nodiscard]] Status write_unbuffered(std::uint64_t offset, std::string_view bytes);
@@ -44,7 +50,9 @@ class BlockDevice : public BlockTarget {
   std::uint64_t size_;
   std::function<Status(std::uint64_t)> on_progress_;
   std::uint64_t stream_size_ = 0;
-  std::uint64_t offset_ = 0;
+  std::uint64_t sector_bytes_ = 0;
+  std::uint64_t done_ = 0;
+  allocation::Map written_;
   // Buffers for the first MiB and for the range from tail_offset_ to the end of the device.
   std::string head_;
   std::string tail_;

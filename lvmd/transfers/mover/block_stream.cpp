@@ -56,7 +56,7 @@ std::string BlockStreamWriter::header() {
   return bytes;
 }
 
-std::string BlockStreamWriter::runs(std::string_view content) {
+std::string BlockStreamWriter::runs(std::uint64_t offset, std::string_view content) {
   std::string bytes;
   const auto block = [content](std::size_t at) { return content.substr(at, kBlockSize); };
   for (std::size_t at = 0; at < content.size();) {
@@ -67,11 +67,10 @@ std::string BlockStreamWriter::runs(std::string_view content) {
     std::size_t end = at;
     while (end < content.size() && !is_zero(block(end)))
       end = std::min(end + kBlockSize, content.size());
-    bytes += run_header(offset_ + at, end - at);
+    bytes += run_header(offset + at, end - at);
     bytes += content.substr(at, end - at);
     at = end;
   }
-  offset_ += content.size();
   sha256_.add(bytes);
   return bytes;
 }

@@ -31,9 +31,9 @@ class BlockStreamWriter {
 
   // Returns the start of the stream. Call it once, before runs().
   [[nodiscard]] std::string header();
-  // Encodes the next chunk of at most kMaxRunBytes bytes. The result is empty if the chunk is all
-  // zeros. The size of every chunk but the last must be a multiple of kBlockSize.
-  [[nodiscard]] std::string runs(std::string_view content);
+  // Encodes a chunk of at most kMaxRunBytes bytes. The result is empty if the chunk is all zeros.
+  // The offsets must ascend, and be multiples of kBlockSize.
+  [[nodiscard]] std::string runs(std::uint64_t offset, std::string_view content);
   // Returns the end of the stream. Call it once, after the last chunk.
   [[nodiscard]] std::string trailer();
   // The hash of everything before the trailer. Valid after trailer().
@@ -41,7 +41,6 @@ class BlockStreamWriter {
 
  private:
   std::uint64_t device_size_;
-  std::uint64_t offset_ = 0;
   transfers::Sha256 sha256_;
   std::string hash_;
 };

@@ -1,5 +1,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -11,6 +12,7 @@
 #include <variant>
 
 #include "lib/base/files.hpp"
+#include "lib/base/log.hpp"
 #include "lvmd/transfers/mover/block_device.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
@@ -20,6 +22,22 @@
 namespace lvmd::transfers::mover {
 namespace {
 
+// Returns the parts of the volume's first `size` bytes that may not be zeros [P-XFER-28].
+allocation::Map allocated_parts(const Task& task, std::uint64_t size) {
+  const allocation::Range all{.begin = 0, .end = size};
+  if (!task.job.settings().has_thin()) return {all};
+  // This commits the pool's metadata. It fails in a full pool, which has committed when it filled.
+  static_cast<void>(::fsync(task.volume.fd.get()));
+  const auto map = allocation::read_thin(task.volume.thin_metadata.get(),
+                                         task.job.settings().thin().id(), [&task] {
+                                           task.record().reset_stall_timer();
+                                           return !task.supervision().check();
+                                         });
+  if (map) return allocation::select(*map, all);
+  log::warning(fmt::format("reading all of volume {}: {}", task.volume.name, map.error().message));
+  return {all};
+}
+
 // Reads the volume and encodes it as a block stream.
 class BlockSource {
  public:
@@ -27,8 +45,10 @@ class BlockSource {
       : task_(task),
         path_(kDevicePath),
         fd_(::open(path_.c_str(), O_RDONLY | O_CLOEXEC)),
-        size_(size),
-        writer_(size) {}
+        ranges_(allocated_parts(task, size)),
+        writer_(size) {
+    task.transfer().mutable_progress()->set_total_bytes(allocation::bytes_in(ranges_));
+  }
 
   // Returns the next chunk, or "" at the end.
   StepResult<std::string> next() {
@@ -37,18 +57,23 @@ class BlockSource {
       begun_ = true;
       return writer_.header();
     }
-    while (offset_ < size_) {
+    while (index_ < ranges_.size()) {
       if (auto failure = task_.supervision().check()) return std::unexpected(*std::move(failure));
-      const auto count =
-          static_cast<std::size_t>(std::min<std::uint64_t>(size_ - offset_, kMaxRunBytes));
-      const auto bytes = read_at(fd_.get(), offset_, count, fmt::format("read {}", path_));
+      allocation::Range& range = ranges_[index_];
+      const std::uint64_t offset = range.begin;
+      // The runs, and so the hash of the stream, must not depend on what is allocated.
+      const std::size_t count =
+          std::min<std::uint64_t>(range.end - offset, kMaxRunBytes - (offset % kMaxRunBytes));
+      const auto bytes = read_at(fd_.get(), offset, count, fmt::format("read {}", path_));
       if (!bytes) return unreadable(bytes.error());
       if (bytes->size() != count)
         return unreadable(
             make_error(Code::kInternal, "{} is shorter than its reported size", path_));
-      offset_ += count;
-      task_.transfer().mutable_progress()->set_done_bytes(offset_);
-      if (std::string runs = writer_.runs(*bytes); !runs.empty()) return runs;
+      range.begin += count;
+      if (range.begin == range.end) ++index_;
+      done_ += count;
+      task_.transfer().mutable_progress()->set_done_bytes(done_);
+      if (std::string runs = writer_.runs(offset, *bytes); !runs.empty()) return runs;
     }
     if (ended_) return std::string{};
     ended_ = true;
@@ -66,9 +91,10 @@ class BlockSource {
   const Task& task_;
   std::string path_;
   UniqueFd fd_;
-  std::uint64_t size_;
+  allocation::Map ranges_;
   BlockStreamWriter writer_;
-  std::uint64_t offset_ = 0;
+  std::size_t index_ = 0;
+  std::uint64_t done_ = 0;
   bool begun_ = false;
   bool ended_ = false;
 };
@@ -78,7 +104,6 @@ StepResult<void> verify_blocks(const Task& task, const BlockStreamReader& stream
   task.supervision().set_code(code::kVerification);
   task.record().step("verifying");
   task.record().reset_progress();
-  task.transfer().mutable_progress()->set_total_bytes(stream.device_size());
   BlockSource source{task, stream.device_size()};
   for (;;) {
     ASSIGN_OR_RETURN(const auto bytes, source.next());
@@ -98,10 +123,10 @@ StepResult<void> verify_blocks(const Task& task, const BlockStreamReader& stream
 
 }  // namespace
 
-StepResult<Snapshot> create_block_backup(const Task& task, const SnapshotTags& tags) {
+StepResult<Snapshot> create_block_backup(const Task& task, SnapshotTags tags) {
   task.record().step("copying");
-  task.transfer().mutable_progress()->set_total_bytes(task.volume.size_bytes);
   BlockSource source{task, task.volume.size_bytes};
+  tags.allocated_bytes = task.transfer().progress().total_bytes();
   std::string snapshot_id;
   const auto lines =
       by_lines([&snapshot_id](std::string_view line) -> std::optional<TransferFailure> {
@@ -122,25 +147,29 @@ StepResult<Snapshot> create_block_backup(const Task& task, const SnapshotTags& t
 
 StepResult<void> restore_blocks(const Task& task, const std::string& snapshot_id) {
   const auto failure = [&task](const Error& error) {
-    const bool damaged = error.code == Code::kOutOfRange;
-    return failed(code::kRestore, damaged ? cause::kDamaged : cause::kMoverFailed,
+    std::string_view reason = cause::kMoverFailed;
+    if (error.code == Code::kOutOfRange) reason = cause::kDamaged;
+    if (error.code == Code::kInvalidArgument) reason = cause::kSectorSize;
+    return failed(code::kRestore, reason,
                   fmt::format("volume {}: {}", task.volume.name, error.message))
         .error();
   };
   task.record().step("copying");
   std::optional<TransferFailure> stopped;
-  const auto on_progress = [&](std::uint64_t offset) -> Status {
-    task.transfer().mutable_progress()->set_done_bytes(offset);
+  const auto on_progress = [&](std::uint64_t done) -> Status {
+    v1::Progress& progress = *task.transfer().mutable_progress();
+    progress.set_done_bytes(done);
+    progress.set_total_bytes(std::max(done, progress.total_bytes()));
     stopped = task.supervision().check();
     if (stopped) return fail(Code::kCancelled, "stopped");
     return {};
   };
   auto device = BlockDevice::open(std::string{kDevicePath}, on_progress);
   if (!device) return std::unexpected(failure(device.error()));
+  (*device)->set_sector_bytes(task.volume.sector_bytes);
   BlockStreamReader stream{**device};
   const auto on_output = [&](std::string_view bytes) -> std::optional<TransferFailure> {
     const auto taken = stream.add(bytes);
-    task.transfer().mutable_progress()->set_total_bytes(stream.device_size());
     if (stopped) return stopped;
     if (!taken) return failure(taken.error());
     return std::nullopt;
@@ -151,7 +180,8 @@ StepResult<void> restore_blocks(const Task& task, const std::string& snapshot_id
                                        .on_output = on_output});
   RETURN_IF_ERROR(ended);
   if (auto whole = stream.finish(); !whole) return std::unexpected(failure(whole.error()));
-  const auto written = (*device)->finish();
+  const auto written =
+      (*device)->finish([&] { return allocated_parts(task, stream.device_size()); });
   if (stopped) return std::unexpected(*std::move(stopped));
   if (!written) return std::unexpected(failure(written.error()));
   device->reset();

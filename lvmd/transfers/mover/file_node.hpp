@@ -29,15 +29,6 @@ struct FileNode {
 // Parses a line of `restic ls --json`. Returns nullopt if the line does not describe a file.
 [[nodiscard]] std::optional<FileNode> parse_node(std::string_view line);
 
-// A Unix time. parse_time() reads RFC 3339 with up to 9 fractional digits, as Go writes it.
-struct FileTime {
-  std::int64_t seconds = 0;
-  std::int64_t nanoseconds = 0;
-
-  friend bool operator==(const FileTime&, const FileTime&) = default;
-};
-[[nodiscard]] std::optional<FileTime> parse_time(std::string_view text);
-
 // Describes the first difference, such as "mode 0644 instead of 0600", or returns nullopt if there
 // is none. Ignores the modes of symbolic links.
 [[nodiscard]] std::optional<std::string> difference(const FileNode& node, const struct stat& found);

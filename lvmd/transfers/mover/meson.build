@@ -1,4 +1,5 @@
 mover_deps = [
+  allocation_dep,
   content_dep,
   ipc_dep,
   mount_table_dep,
@@ -11,8 +12,10 @@ mover = static_library(
   'block_device.cpp',
   'block_stream.cpp',
   'blocks.cpp',
+  'creation_lock.cpp',
   'credentials.cpp',
   'file_node.cpp',
+  'file_space.cpp',
   'mover.cpp',
   'program.cpp',
   'record_writer.cpp',

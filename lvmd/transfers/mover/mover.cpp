@@ -66,11 +66,14 @@ struct Source {
 };
 
 // Runs before the process enters the sandbox, because the sandbox has no /sys.
-StepResult<Source> inspect_volume(const internal::MoverJob& job) {
-  Source source;
+StepResult<void> inspect_volume(const internal::MoverJob& job, Source& source) {
   auto volume = open_volume(job.device());
   if (!volume) return volume_failed(volume.error());
   source.volume = std::move(*volume);
+  if (const std::string& number = job.settings().thin().metadata(); !number.empty())
+    source.volume.thin_metadata.reset(
+        ::open(("/dev/dm-" + number.substr(number.find(':') + 1)).c_str(),
+               O_RDONLY | O_DIRECT | O_CLOEXEC));
   const bool backup = job.operation() == v1::OPERATION_BACKUP;
   if (backup != source.volume.read_only)
     return failed(code::kVolumeMount, cause::kMoverFailed,
@@ -82,19 +85,19 @@ StepResult<Source> inspect_volume(const internal::MoverJob& job) {
   // What a pod may have written to the device is neither probed nor mounted [P-XFER-26].
   if (!writes && device.mode() == internal::VolumeDevice::BLOCK) {
     source.contents.not_blank_reason = "it has been used as a raw block device";
-    return source;
+    return {};
   }
   const bool is_unknown = device.mode() == internal::VolumeDevice::UNKNOWN;
-  if (backup && is_unknown) return source;
+  if (backup && is_unknown) return {};
   auto contents = contents_of(source.volume.path);
   if (!contents) return volume_failed(contents.error());
   source.contents = *std::move(contents);
-  if (writes) return source;
+  if (writes) return {};
   if (is_unknown) source.contents.fs_type.reset();
   if (!source.contents.not_blank_reason && !device.recorded_fs_type().empty())
     source.contents.not_blank_reason =
         fmt::format("it had a file system ({})", device.recorded_fs_type());
-  return source;
+  return {};
 }
 
 // Enters the sandbox. Returns false if a local repository does not exist and is not created.
@@ -125,16 +128,16 @@ StepResult<bool> enter(const internal::MoverJob& job, const Source& source,
   return true;
 }
 
-StepResult<void> do_operation(const internal::MoverJob& job, Supervision& supervision) {
+StepResult<void> do_operation(const internal::MoverJob& job, Supervision& supervision,
+                              Source& source) {
   // The volume's tag shows that the restore is complete [P-XFER-22]. The volume may be in use, and
   // its backup may no longer exist.
   if (job.operation() == v1::OPERATION_RESTORE &&
       job.restore_state() == internal::RESTORE_STATE_COMPLETED)
     return {};
-  Source source;
   if (transfers::needs_volume(job.operation())) {
     supervision.record().step("mounting");
-    ASSIGN_OR_RETURN(source, inspect_volume(job));
+    RETURN_IF_ERROR(inspect_volume(job, source));
   }
   ASSIGN_OR_RETURN(const auto entered, enter(job, source, supervision));
   if (!entered) {
@@ -155,13 +158,22 @@ StepResult<void> do_operation(const internal::MoverJob& job, Supervision& superv
   return inspects_backups(job) ? inspect_backups(task) : check_repository_access(task);
 }
 
+// Closes the volume before it returns, because a client removes it as soon as it sees the result.
+StepResult<void> run_operation(const internal::MoverJob& job, Supervision& supervision) {
+  Source source;
+  auto done = do_operation(job, supervision, source);
+  // An overflow shows as a read error of any step.
+  if (!done && !done.error().cancelled) RETURN_IF_ERROR(check_snapshot(job, source.volume));
+  return done;
+}
+
 }  // namespace
 
 Status run_transfer(const internal::MoverJob& job) {
   ASSIGN_OR_RETURN(auto record, RecordWriter::begin(job));
   ASSIGN_OR_RETURN(auto supervision, Supervision::begin(job, record));
   const std::string name = transfers::record_name({.operation = job.operation(), .id = job.id()});
-  auto done = do_operation(job, supervision);
+  auto done = run_operation(job, supervision);
   if (done) {
     log::notice(fmt::format("{} succeeded", name));
     return record.succeed();

@@ -84,6 +84,8 @@ StepResult<void> inspect_backups(const Task& task) {
     backup.set_fs_type(tags.fs_type);
     backup.set_block_volume(tags.block_volume);
     backup.set_encrypted(tags.encrypted);
+    backup.set_schedule(tags.schedule);
+    backup.set_source(tags.source);
   }
   return {};
 }
@@ -97,10 +99,9 @@ StepResult<void> delete_backup(const Task& task) {
   ids.reserve(snapshots.size());
   for (const Snapshot& snapshot : snapshots) ids.push_back(snapshot.id);
   task.record().step("deleting");
-  const ResticCommands& commands = task.restic.commands();
+  if (!ids.empty()) RETURN_IF_ERROR(task.restic.forget(ids));
   // Without a snapshot, prune still removes data that an interrupted backup or deletion left.
-  return task.restic.run({.name = ids.empty() ? "prune" : "forget",
-                          .command = ids.empty() ? commands.prune() : commands.forget(ids)});
+  return task.restic.run({.name = "prune", .command = task.restic.commands().prune()});
 }
 
 namespace {

@@ -1,8 +1,6 @@
 #include "lvmd/transfers/mover/restic.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,9 +12,11 @@
 #include <system_error>
 
 #include "lib/base/files.hpp"
+#include "lib/base/log.hpp"
 #include "lib/base/split.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/base/unique_fd.hpp"
+#include "lvmd/transfers/mover/creation_lock.hpp"
 #include "lvmd/transfers/record/location.hpp"
 
 namespace lvmd::transfers::mover {
@@ -67,6 +67,11 @@ void remove_key_of_interrupted_creation(const std::filesystem::path& repository)
     std::filesystem::remove(key->path(), error);
 }
 
+bool is_refused_lock(std::string_view line) {
+  return line.contains("Save(<lock/") || line.contains("Remove(<lock/") ||
+         (line.contains("unable to create lock") && !line.contains("already locked"));
+}
+
 // Explains a line of standard error while restic still runs.
 v1::TransferError explain_line(ResticFailure restic_failure, const std::string& line) {
   restic_failure.errors = line;
@@ -85,7 +90,7 @@ OutputHandler by_lines(OutputHandler on_line) {
 
 Restic::Restic(const internal::MoverJob& job, const SecretFiles& files, Supervision& supervision)
     : job_(job),
-      descriptors_(files.descriptors()),
+      files_(files),
       commands_(job, files),
       redact_(job.credentials()),
       supervision_(supervision) {}
@@ -107,11 +112,16 @@ class Restic::Prepared {
   ~Prepared() = default;
 
   Program program() {
+    if (restic_.is_lockless_) call_.command.arguments.emplace_back("--no-lock");
     return {.command = std::move(call_.command),
             .capabilities = call_.with_capabilities ? capabilities_for(restic_.job_.operation())
                                                     : Capabilities{0},
-            .inherited = restic_.descriptors_,
-            .on_output = std::move(call_.on_output),
+            .inherited = restic_.files_.descriptors(),
+            .on_output =
+                [this](std::string_view bytes) {
+                  has_output_ = true;
+                  return call_.on_output ? call_.on_output(bytes) : std::nullopt;
+                },
             .on_error_line = [this](std::string_view line) { return take_error(line); },
             .input = std::move(call_.input),
             .on_exit = [this](int code) { return take_exit(code); },
@@ -126,6 +136,12 @@ class Restic::Prepared {
     ErrorLine error = parse_error_line(line);
     error.text = restic_.redact_(error.text);
     if (!error.text.empty()) append_line(failure_.errors, error.text);
+    const v1::Operation operation = restic_.job_.operation();
+    if ((operation == v1::OPERATION_RESTORE || operation == v1::OPERATION_CHECK) && !has_output_ &&
+        is_refused_lock(error.text)) {
+      restic_.is_lockless_ = true;
+      return TransferFailure{.error = explain_line(failure_, error.text)};
+    }
     if (call_.on_error)
       if (auto failure = call_.on_error(error)) return failure;
     auto explained = explain_line(failure_, error.text);
@@ -145,17 +161,10 @@ class Restic::Prepared {
   ResticCall call_;
   ResticFailure failure_;
   int exit_code_ = 0;
+  bool has_output_ = false;
 };
 
-StepResult<int> Restic::call(ResticCall call) {
-  Prepared prepared{*this, std::move(call)};
-  const Program program = prepared.program();
-  auto ended = mover::run({&program, 1}, supervision_);
-  if (ended) return prepared.exit_code();
-  if (ended.error().error.reason() == cause::kStalled)
-    ended.error().error = explain_stall(std::move(ended.error().error), prepared.failure());
-  return std::unexpected(std::move(ended.error()));
-}
+StepResult<int> Restic::call(ResticCall call) { return call_all({std::move(call)}); }
 
 StepResult<void> Restic::run(ResticCall call) {
   const auto ended = this->call(std::move(call));
@@ -163,17 +172,28 @@ StepResult<void> Restic::run(ResticCall call) {
   return {};
 }
 
-StepResult<void> Restic::run_together(std::vector<ResticCall> calls) {
+StepResult<void> Restic::run_together(const std::vector<ResticCall>& calls) {
+  RETURN_IF_ERROR(call_all(calls));
+  return {};
+}
+
+StepResult<int> Restic::call_all(const std::vector<ResticCall>& calls) {
+  const bool was_lockless = is_lockless_;
   std::list<Prepared> prepared;
   std::vector<Program> programs;
   programs.reserve(calls.size());
-  for (ResticCall& call : calls)
-    programs.push_back(prepared.emplace_back(*this, std::move(call)).program());
+  for (const ResticCall& call : calls)
+    programs.push_back(prepared.emplace_back(*this, call).program());
   auto ended = mover::run(programs, supervision_);
-  if (!ended && ended.error().error.reason() == cause::kStalled)
+  if (ended) return prepared.front().exit_code();
+  if (is_lockless_ != was_lockless) {
+    log::notice("reading the repository without a lock, because the store accepts none");
+    return call_all(calls);
+  }
+  if (ended.error().error.reason() == cause::kStalled)
     for (const Prepared& each : prepared)
       ended.error().error = explain_stall(std::move(ended.error().error), each.failure());
-  return ended;
+  return std::unexpected(std::move(ended.error()));
 }
 
 StepResult<std::optional<std::string>> Restic::output_of(ResticCall call) {
@@ -216,13 +236,16 @@ StepResult<bool> Restic::open(CommandLine list_locks) {
 }
 
 StepResult<void> Restic::create_repository() {
-  UniqueFd lock;
-  if (is_local(job_.repository().location())) {
-    // The lock keeps this mover from taking the creation by another one for an interrupted one.
-    const std::filesystem::path repository{kRepositoryPath};
-    lock.reset(::open(repository.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (lock && ::flock(lock.get(), LOCK_EX) == 0) remove_key_of_interrupted_creation(repository);
-  }
+  CreationLock lock{job_, files_, supervision_};
+  ASSIGN_OR_RETURN(const bool is_held, lock.acquire([this] { return open(); }));
+  if (!is_held) return {};
+  if (is_local(job_.repository().location())) remove_key_of_interrupted_creation(kRepositoryPath);
+  auto created = initialize();
+  lock.release();
+  return created;
+}
+
+StepResult<void> Restic::initialize() {
   auto created = run({.name = "init", .command = commands_.init()});
   if (created || created.error().error.reason() != cause::kMoverFailed) return created;
   ASSIGN_OR_RETURN(const bool exists, open());
@@ -243,7 +266,37 @@ StepResult<void> Restic::remove_stale_locks() {
     if (lock && lock->hostname == host_name() && is_alive(lock->pid) && !is_restic(lock->pid))
       return {};
   }
-  return run({.name = "unlock", .command = commands_.unlock()});
+  auto unlocked = run({.name = "unlock", .command = commands_.unlock()});
+  return is_lockless_ ? StepResult<void>{} : unlocked;
+}
+
+// restic exits with 0 if it cannot remove a snapshot, and `forget --prune` then deletes its data.
+StepResult<void> Restic::forget(const std::vector<std::string>& snapshot_ids) {
+  std::string refusal;
+  const auto kept = [&] {
+    return failed(supervision_.code(), cause::kAccessDenied,
+                  fmt::format("repository {} has kept the backup and all its data: the store may "
+                              "be append-only, so delete it with an account that may delete ({})",
+                              job_.repository().location(), refusal));
+  };
+  const auto on_error = [&](const ErrorLine& error) -> std::optional<TransferFailure> {
+    refusal = error.text;
+    if (refusal.contains("Remove(<snapshot/") &&
+        explain_line(make_failure("forget"), refusal).reason() == cause::kAccessDenied)
+      return kept().error();
+    return std::nullopt;
+  };
+  // Newer versions report it with this code.
+  constexpr int kNotRemoved = 3;
+  RETURN_IF_ERROR(run({.name = "forget",
+                       .command = commands_.forget(snapshot_ids),
+                       .expected_exit_codes = {0, kNotRemoved},
+                       .on_error = on_error}));
+  ASSIGN_OR_RETURN(const auto left,
+                   output_of({.name = "list snapshots", .command = commands_.list_snapshots()}));
+  for (const std::string& id : snapshot_ids)
+    if (left.value_or("").contains(id)) return kept();
+  return {};
 }
 
 StepResult<std::vector<Snapshot>> Restic::snapshots_of(std::string_view backup_id) {

@@ -48,7 +48,7 @@ class Restic {
   // Like call(), but discards the exit code.
   [[nodiscard]] StepResult<void> run(ResticCall call);
   // Runs commands concurrently. The first failure stops all of them.
-  [[nodiscard]] StepResult<void> run_together(std::vector<ResticCall> calls);
+  [[nodiscard]] StepResult<void> run_together(const std::vector<ResticCall>& calls);
   // Runs a command and returns its standard output, or nullopt for an expected nonzero exit code.
   [[nodiscard]] StepResult<std::optional<std::string>> output_of(ResticCall call);
 
@@ -58,28 +58,36 @@ class Restic {
   [[nodiscard]] StepResult<bool> open();
   // Like open(), but omits the option s3.region, so that restic asks S3 for the bucket's region.
   [[nodiscard]] StepResult<bool> open_without_region();
-  // Creates the repository, unless another backup does so first. In a local repository, also
+  // Creates the repository, unless a backup of any host does so first. In a local repository, also
   // recovers from a creation that was interrupted [P-XFER-7].
   [[nodiscard]] StepResult<void> create_repository();
   // If open() found locks, removes the stale ones: those of dead processes on this host, and any
   // that are older than 30 minutes [P-XFER-13].
   [[nodiscard]] StepResult<void> remove_stale_locks();
+  // Removes snapshots, but none of their data. Fails if the repository still has one [P-XFER-11].
+  [[nodiscard]] StepResult<void> forget(const std::vector<std::string>& snapshot_ids);
   // Returns the restic snapshots of a backup, or of all backups for an empty id, newest first.
   [[nodiscard]] StepResult<std::vector<Snapshot>> snapshots_of(std::string_view backup_id);
 
  private:
   class Prepared;
 
+  // Returns the exit code of the first call.
+  [[nodiscard]] StepResult<int> call_all(const std::vector<ResticCall>& calls);
+  [[nodiscard]] StepResult<void> initialize();
+
   [[nodiscard]] StepResult<bool> open(CommandLine list_locks);
   // Returns a ResticFailure for `command` that has no error output yet.
   [[nodiscard]] ResticFailure make_failure(std::string_view command) const;
 
   const internal::MoverJob& job_;
-  std::vector<int> descriptors_;
+  const SecretFiles& files_;
   ResticCommands commands_;
   Redactor redact_;
   Supervision& supervision_;
   std::vector<std::string> locks_;
+  // The operation only reads, and the store accepts no changes of locks [P-XFER-13].
+  bool is_lockless_ = false;
 };
 
 // Returns a handler that passes each complete line of the output to `on_line`.

@@ -46,6 +46,9 @@ constexpr std::string_view kBackupTag = "lvmd.v1.backup=";
 constexpr std::string_view kModeTag = "lvmd.v1.mode=";
 constexpr std::string_view kFsTag = "lvmd.v1.fs=";
 constexpr std::string_view kSizeTag = "lvmd.v1.size=";
+constexpr std::string_view kAllocatedTag = "lvmd.v1.allocated=";
+constexpr std::string_view kScheduleTag = "lvmd.v1.schedule=";
+constexpr std::string_view kSourceTag = "lvmd.v1.source=";
 constexpr std::string_view kEncryptedTag = "lvmd.v1.encryption=luks2";
 constexpr std::string_view kBlockVolumeTag = "lvmd.v1.volume-mode=block";
 constexpr std::string_view kFiles = "files";
@@ -63,6 +66,10 @@ std::vector<std::string> to_tags(const SnapshotTags& tags) {
       fmt::format("{}{}", kModeTag, tags.mode == v1::MODE_BLOCKS ? kBlocks : kFiles),
       fmt::format("{}{}", kSizeTag, tags.size_bytes)};
   if (!tags.fs_type.empty()) strings.push_back(fmt::format("{}{}", kFsTag, tags.fs_type));
+  if (tags.allocated_bytes != 0)
+    strings.push_back(fmt::format("{}{}", kAllocatedTag, tags.allocated_bytes));
+  if (!tags.schedule.empty()) strings.push_back(fmt::format("{}{}", kScheduleTag, tags.schedule));
+  if (!tags.source.empty()) strings.push_back(fmt::format("{}{}", kSourceTag, tags.source));
   if (tags.block_volume) strings.emplace_back(kBlockVolumeTag);
   if (tags.encrypted) strings.emplace_back(kEncryptedTag);
   return strings;
@@ -79,8 +86,12 @@ SnapshotTags parse_tags(const std::vector<std::string>& strings) {
     if (string.starts_with(kModeTag) && value(kModeTag) == kFiles) tags.mode = v1::MODE_FILES;
     if (string.starts_with(kModeTag) && value(kModeTag) == kBlocks) tags.mode = v1::MODE_BLOCKS;
     if (string.starts_with(kFsTag)) tags.fs_type = value(kFsTag);
+    if (string.starts_with(kScheduleTag)) tags.schedule = value(kScheduleTag);
+    if (string.starts_with(kSourceTag)) tags.source = value(kSourceTag);
     if (string == kBlockVolumeTag) tags.block_volume = true;
     if (string == kEncryptedTag) tags.encrypted = true;
+    if (string.starts_with(kAllocatedTag))
+      tags.allocated_bytes = parse_number<std::uint64_t>(value(kAllocatedTag)).value_or(0);
     if (string.starts_with(kSizeTag))
       tags.size_bytes = parse_number<std::uint64_t>(value(kSizeTag)).value_or(0);
   }
@@ -111,6 +122,8 @@ ResticCommands::ResticCommands(const internal::MoverJob& job, const SecretFiles&
   for (const auto& [name, value] :
        std::map<std::string, std::string>{options.begin(), options.end()})
     common_.push_back(fmt::format("--option={}={}", name, value));
+  for (const std::string& variable : job.settings().proxy_environment())
+    environment_.push_back(variable);
   if (const auto file = files.aws_file())
     environment_.push_back("AWS_SHARED_CREDENTIALS_FILE=" + *file);
 }
@@ -196,13 +209,13 @@ CommandLine ResticCommands::dump_blocks(std::string_view snapshot_id) const {
 }
 
 CommandLine ResticCommands::forget(const std::vector<std::string>& snapshot_ids) const {
-  std::vector<std::string> arguments{std::string{kLockTimeout}, "forget", "--prune"};
+  std::vector<std::string> arguments{std::string{kLockTimeout}, "forget"};
   arguments.insert(arguments.end(), snapshot_ids.begin(), snapshot_ids.end());
   return command(std::move(arguments));
 }
 
-CommandLine ResticCommands::forget_only(std::string_view snapshot_id) const {
-  return command({std::string{kLockTimeout}, "forget", std::string{snapshot_id}});
+CommandLine ResticCommands::list_snapshots() const {
+  return command({"--no-lock", "list", "snapshots"});
 }
 
 CommandLine ResticCommands::prune() const { return command({std::string{kLockTimeout}, "prune"}); }

@@ -32,6 +32,11 @@ struct SnapshotTags {
   bool block_volume = false;
   // The backup has the LUKS header and ciphertext, and `size_bytes` includes the header.
   bool encrypted = false;
+  // The bytes that a backup of blocks has read, for the progress of a restore. 0 if unknown.
+  std::uint64_t allocated_bytes = 0;
+  // As in the request.
+  std::string schedule{};
+  std::string source{};
 
   friend bool operator==(const SnapshotTags&, const SnapshotTags&) = default;
 };
@@ -60,6 +65,7 @@ class ResticCommands {
 
   // These commands take no lock, so they work while another process holds an exclusive lock.
   [[nodiscard]] CommandLine list_locks() const;
+  [[nodiscard]] CommandLine list_snapshots() const;
   [[nodiscard]] CommandLine list_locks_without_region() const;
   [[nodiscard]] CommandLine read_lock(std::string_view id) const;
   [[nodiscard]] CommandLine snapshots_of(std::string_view backup_id) const;
@@ -81,10 +87,8 @@ class ResticCommands {
   // Writes all files as an archive, or the stream of blocks, to standard output.
   [[nodiscard]] CommandLine dump_files(std::string_view snapshot_id) const;
   [[nodiscard]] CommandLine dump_blocks(std::string_view snapshot_id) const;
-  // Removes the snapshots and the data that only they reference.
+  // Removes the snapshots but not their data.
   [[nodiscard]] CommandLine forget(const std::vector<std::string>& snapshot_ids) const;
-  // Removes the snapshot but not its data, which the next forget() or prune() frees.
-  [[nodiscard]] CommandLine forget_only(std::string_view snapshot_id) const;
   // Removes data that no snapshot references.
   [[nodiscard]] CommandLine prune() const;
 

@@ -20,6 +20,7 @@ constexpr int kLockFailed = 11;
 constexpr int kWrongPassword = 12;
 
 constexpr std::string_view kNoBucket = "specified bucket does not exist";
+constexpr std::string_view kNoName = "dial tcp: lookup ";
 constexpr std::string_view kOnlyKeys = "repository already contains keys";
 
 struct Pattern {
@@ -83,6 +84,7 @@ constexpr auto kPatterns = std::to_array<Pattern>({
     {"x509:", cause::kUnreachable},
     {"certificate signed by unknown authority", cause::kUnreachable},
     {"server gave http response to https client", cause::kUnreachable},
+    {kNoName, cause::kUnreachable, true},
     {"no such host", cause::kUnreachable, true},
     {"connection refused", cause::kUnreachable, true},
     {"connection reset", cause::kUnreachable, true},
@@ -158,6 +160,11 @@ std::string phrase(const Pattern& found, const std::string& repository) {
     return fmt::format(
         "the bucket of repository {} does not exist: create it, or correct "
         "repository.location",
+        repository);
+  if (found.text == kNoName)
+    return fmt::format(
+        "cannot resolve the name of repository {}. The host resolves names, not the cluster's DNS: "
+        "for a Service, use its cluster IP or a name that the host knows",
         repository);
   if (found.text == kOnlyKeys)
     return fmt::format(

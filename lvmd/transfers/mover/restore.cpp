@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -41,10 +42,9 @@ StepResult<void> check_size(const Task& task, const SnapshotTags& tags) {
   if (tags.size_bytes <= task.volume.size_bytes) return {};
   return failed(
       code::kRestore, cause::kNoSpace,
-      fmt::format(
-          "volume {} has {} bytes, but the volume in the backup had {}: restore onto a volume "
-          "of at least that size",
-          task.volume.name, task.volume.size_bytes, tags.size_bytes));
+      fmt::format("volume {} has {} bytes, but the backup needs {}: restore onto a volume "
+                  "of at least that size",
+                  task.volume.name, task.volume.size_bytes, tags.size_bytes));
 }
 
 std::unexpected<TransferFailure> not_blank(const Task& task) {
@@ -133,6 +133,8 @@ ResticCall metadata_call(const Task& task, const std::string& snapshot_id) {
 StepResult<void> write_files(const Task& task, const Snapshot& snapshot, const std::string& type) {
   auto mounted = VolumeMount::make({.fs_type = type});
   if (!mounted) return volume_failed(task, mounted.error());
+  // mkfs has created it. restic restores it if the source had one.
+  static_cast<void>(::rmdir(fmt::format("{}/lost+found", kVolumePath).c_str()));
   task.record().step("copying");
   std::optional<RestoreSummary> summary;
   const auto restored = task.restic.run(
@@ -161,7 +163,7 @@ StepResult<void> verify_files(const Task& task, const Snapshot& snapshot, const 
   calls.push_back(
       restore_call(task, kCompare, task.restic.commands().compare_files(snapshot.id), compared));
   calls.push_back(metadata_call(task, snapshot.id));
-  RETURN_IF_ERROR(task.restic.run_together(std::move(calls)));
+  RETURN_IF_ERROR(task.restic.run_together(calls));
   if (!compared) return no_summary(task, kCompare);
   v1::Verification& verification = *task.transfer().mutable_verification();
   verification.set_checked_bytes(compared->skipped_bytes);
@@ -237,7 +239,12 @@ StepResult<void> restore(const Task& task) {
   if (task.job.restore_state() != internal::RESTORE_STATE_BEGUN)
     return verify_untagged_volume(task, snapshot, tags);
   RETURN_IF_ERROR(erase_earlier_attempt(task, tags.mode));
-  if (tags.mode == v1::MODE_BLOCKS) return restore_blocks(task, snapshot.id);
+  if (tags.mode == v1::MODE_BLOCKS) {
+    const bool is_sparse = task.job.settings().has_thin() && tags.allocated_bytes != 0;
+    task.transfer().mutable_progress()->set_total_bytes(is_sparse ? tags.allocated_bytes
+                                                                  : tags.size_bytes);
+    return restore_blocks(task, snapshot.id);
+  }
   task.record().step("mounting");
   RETURN_IF_ERROR(make_file_system(task, tags.fs_type));
   RETURN_IF_ERROR(write_files(task, snapshot, tags.fs_type));

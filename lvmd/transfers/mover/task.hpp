@@ -25,6 +25,8 @@ struct Task {
 
 // Backs up the volume [P-XFER-7, P-XFER-8].
 [[nodiscard]] StepResult<void> back_up(const Task& task);
+// Fails if the volume is a thick snapshot that the kernel has invalidated [P-SNAP-17].
+[[nodiscard]] StepResult<void> check_snapshot(const internal::MoverJob& job, const Volume& volume);
 // Restores a backup onto the volume [P-XFER-9].
 [[nodiscard]] StepResult<void> restore(const Task& task);
 // Deletes a backup [P-XFER-11].
@@ -54,8 +56,13 @@ struct Task {
 // Reads all data of a snapshot from the repository, so that restic verifies it [P-XFER-10].
 [[nodiscard]] StepResult<void> verify_backup(const Task& task, const Snapshot& snapshot);
 
+// Returns a size in bytes at which a new file system holds the files of the mounted volume, and at
+// least that of the volume. Reflinks, compression and mkfs options can make it larger [P-XFER-29].
+[[nodiscard]] StepResult<std::uint64_t> size_for_files(const Task& task,
+                                                       const std::string& fs_type);
+
 // Block-level backup and restore. The restore also verifies the data that it wrote.
-[[nodiscard]] StepResult<Snapshot> create_block_backup(const Task& task, const SnapshotTags& tags);
+[[nodiscard]] StepResult<Snapshot> create_block_backup(const Task& task, SnapshotTags tags);
 [[nodiscard]] StepResult<void> restore_blocks(const Task& task, const std::string& snapshot_id);
 
 }  // namespace lvmd::transfers::mover

@@ -68,6 +68,10 @@ Result<Volume> open_volume(const internal::VolumeDevice& device, const std::stri
                     device.major(), device.minor(), uuid, device.uuid()));
   if (::ioctl(volume.fd.get(), BLKGETSIZE64, &volume.size_bytes) != 0)
     return fail_errno(errno, fmt::format("get the size of {}", volume.path));
+  unsigned sector_bytes = 0;
+  if (::ioctl(volume.fd.get(), BLKSSZGET, &sector_bytes) != 0)
+    return fail_errno(errno, fmt::format("get the sector size of {}", volume.path));
+  volume.sector_bytes = sector_bytes;
   int read_only = 0;
   if (::ioctl(volume.fd.get(), BLKROGET, &read_only) != 0)
     return fail_errno(errno, fmt::format("get the read-only flag of {}", volume.path));

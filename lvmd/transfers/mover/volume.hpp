@@ -22,6 +22,9 @@ struct Volume {
   std::string name;
   std::uint64_t size_bytes = 0;
   bool read_only = false;
+  std::uint64_t sector_bytes = 0;
+  // The metadata device of a thin volume's pool, open with O_DIRECT.
+  UniqueFd thin_metadata{};
 };
 
 // Opens the device, then returns FailedPrecondition unless its device-mapper name and UUID match

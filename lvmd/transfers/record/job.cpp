@@ -128,6 +128,9 @@ Status check_job(const internal::MoverJob& job) {
   if (!v1::Mode_IsValid(job.mode()))
     return fail(Code::kInvalidArgument, "mode {} is unknown", static_cast<int>(job.mode()));
   RETURN_IF_ERROR(check_repository(job.repository()));
+  if (!job.schedule().empty())
+    RETURN_IF_ERROR(model::check_transfer_id("schedule", job.schedule()));
+  if (!job.source().empty()) RETURN_IF_ERROR(model::check_lvm_tag("source", job.source()));
   RETURN_IF_ERROR(check_credentials(job.credentials(), job.repository().location()));
   if (job.operation() == v1::OPERATION_RESTORE) RETURN_IF_ERROR(check_restore(job));
   if (job.operation() == v1::OPERATION_DELETE ||

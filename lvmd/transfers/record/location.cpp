@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstddef>
 
 #include "lib/base/reason.hpp"
@@ -42,6 +43,18 @@ std::string_view authority(std::string_view url) {
   return url.substr(0, url.find('/'));
 }
 
+// Old buckets of Amazon and those of Google can have capitals and '_', and Ceph's tenants ':'.
+bool is_bucket_name(std::string_view name) {
+  constexpr std::string_view kInner = ".-_:";
+  return name.size() >= 3 && name.size() <= 63 && !kInner.contains(name.front()) &&
+         !kInner.contains(name.back()) && !name.contains("..") && !name.contains(".-") &&
+         !name.contains("-.") &&
+         (std::ranges::count(name, '.') != 3 ||
+          name.find_first_not_of("0123456789.") != std::string_view::npos) &&
+         std::ranges::all_of(
+             name, [kInner](char c) { return std::isalnum(c) != 0 || kInner.contains(c); });
+}
+
 Status refuse(std::string_view field, std::string_view value, std::string_view problem) {
   return fail(Code::kInvalidArgument, "{} {}", field, problem).about(field, value);
 }
@@ -73,6 +86,13 @@ Status check_location(std::string_view field, std::string_view location) {
   if (host.empty()) return refuse(field, "", "contains no host");
   if (host.contains('@'))
     return refuse(field, "", "contains a user or password: set them in credentials instead");
+  std::string_view bucket{host.end(), location.end()};
+  if (!bucket.empty()) bucket = bucket.substr(1, bucket.find('/', 1) - 1);
+  if (s3 && !is_bucket_name(bucket))
+    return refuse(
+        field, "",
+        "has no valid bucket name after the host: it must have 3 to 63 letters, digits, dots or "
+        "hyphens, begin and end with a letter or digit, and not be an IP address");
   return {};
 }
 

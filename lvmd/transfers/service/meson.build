@@ -3,6 +3,7 @@ transfer_service = static_library(
   'transfer_service',
   'module.cpp',
   'restore_tags.cpp',
+  'temporary_snapshots.cpp',
   'transfer_checks.cpp',
   'transfer_control.cpp',
   'transfer_index.cpp',

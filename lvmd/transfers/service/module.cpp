@@ -13,6 +13,7 @@
 #include "lvmd/server/rpc.hpp"
 #include "lvmd/transfers/record/record.hpp"
 #include "lvmd/transfers/record/record_name.hpp"
+#include "lvmd/transfers/service/temporary_snapshots.hpp"
 #include "lvmd/transfers/service/transfer_checks.hpp"
 #include "lvmd/transfers/service/transfer_control.hpp"
 #include "lvmd/v1/transfer.grpc.pb.h"
@@ -25,7 +26,7 @@ class TransferService final : public v1::TransferService::CallbackService {
  public:
   // The references must outlive it.
   TransferService(server::Host& host, volumes::Backend& backend, TransferControl& control)
-      : host_(host), backend_(backend), control_(control) {}
+      : host_(host), backend_(backend), control_(control), snapshots_(backend, control.index()) {}
 
   server::UnaryReactor* StartBackup(server::Context* context, const v1::StartBackupRequest* request,
                                     v1::Transfer* response) override;
@@ -55,6 +56,7 @@ class TransferService final : public v1::TransferService::CallbackService {
   server::Host& host_;
   volumes::Backend& backend_;
   TransferControl& control_;
+  TemporarySnapshots snapshots_;
 };
 
 TransferKey key_of(const v1::TransferName& name) {
@@ -125,6 +127,7 @@ server::UnaryReactor* TransferService::start(std::string_view method, server::Co
 server::UnaryReactor* TransferService::StartBackup(server::Context* context,
                                                    const v1::StartBackupRequest* request,
                                                    v1::Transfer* response) {
+  snapshots_.renew(request->id());
   return start("StartBackup", *context, *request, request->device_class(), *response);
 }
 

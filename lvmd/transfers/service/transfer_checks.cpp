@@ -66,6 +66,8 @@ Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
                                  std::span<const std::string> local_roots,
                                  const v1::StartBackupRequest& request) {
   internal::MoverJob job = job_of(v1::OPERATION_BACKUP, request);
+  job.set_schedule(request.schedule());
+  job.set_source(request.source());
   RETURN_IF_ERROR(name_volume(catalog, request, job));
   RETURN_IF_ERROR(with_reason(check_job_of_caller(job, local_roots)));
   RETURN_IF_ERROR(with_reason(check_mode(request.mode())));

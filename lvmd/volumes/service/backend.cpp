@@ -259,6 +259,7 @@ void Backend::changed() {
   {
     // The lock ensures that open() does not miss a change between its check and its wait.
     const std::lock_guard lock{change_mutex_};
+    if (listener_) listener_();
   }
   change_.notify_all();
   trigger_recovery();

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -79,6 +80,11 @@ class Backend {
   [[nodiscard]] std::shared_ptr<WorkerClient> worker(std::string_view volume_group) const;
   [[nodiscard]] server::Broadcast<proto::WatchResponse>& watch_feed() { return watch_feed_; }
   [[nodiscard]] HealthTracker& health() { return health_; }
+  // Replaces the function that is called after each change of the state. It must not block.
+  void set_listener(std::function<void()> listener) {
+    const std::lock_guard lock{change_mutex_};
+    listener_ = std::move(listener);
+  }
   [[nodiscard]] std::vector<prometheus::MetricFamily> metrics() const;
 
  private:
@@ -107,6 +113,7 @@ class Backend {
   std::atomic<bool> open_ = false;
   std::mutex change_mutex_;
   bool waiting_stopped_ = false;
+  std::function<void()> listener_;
   std::condition_variable change_;
   // Guards the next three members. Lock it before the read model's and the workers' mutexes.
   mutable std::mutex configuration_mutex_;

@@ -45,6 +45,17 @@ Status add_mutable_tags(const server::Context& context, internal::WorkerRequest&
     RETURN_IF_ERROR(model::check_lvm_tag(kClaimMetadata, model::claim_tag(*claim)));
     tags.Add(model::claim_tag(*claim));
   }
+  ASSIGN_OR_RETURN(const auto backup, value_of(context, kBackupMetadata));
+  if (backup) {
+    // lvmd removes such a volume by itself, so it must not be one that takes writes.
+    if (request.snapshot().access_type() != "ro")
+      return fail(Code::kInvalidArgument,
+                  "the gRPC metadata key {} is for read-only snapshots only", kBackupMetadata)
+          .because(reason::kInvalidCombination)
+          .with(key::kField, kBackupMetadata);
+    RETURN_IF_ERROR(model::check_transfer_id(kBackupMetadata, *backup));
+    tags.Add(model::backup_tag(*backup));
+  }
   ASSIGN_OR_RETURN(const auto restore, value_of(context, kRestoreMetadata));
   if (!restore) return {};
   if (request.has_snapshot())

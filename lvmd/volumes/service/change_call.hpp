@@ -12,6 +12,9 @@
 
 namespace lvmd::volumes {
 
+// The gRPC metadata of CreateLVSnapshot with the id of a backup [P-SNAP-16].
+inline constexpr const char* kBackupMetadata = "lvmd-backup";
+
 // The call's result is the changed volume, or nullopt after a removal.
 using ChangeCall = server::PendingCall<ChangeResult::value_type>;
 
@@ -30,15 +33,17 @@ using ChangeCall = server::PendingCall<ChangeResult::value_type>;
                                                   std::string_view method, CheckedChange change,
                                                   ChangeCall::Fill fill);
 
-// The whole handler of such an RPC. The overload of check() for `Request` validates it.
-template <typename Request>
+// The whole handler of such an RPC. The overload of check() for `Request` validates it, and also
+// gets `extra`.
+template <typename Request, typename... Extra>
 [[nodiscard]] server::UnaryReactor* handle_change(
     Backend& backend, server::Host& host, std::string_view method, server::Context& context,
-    const Request& request, ChangeCall::Fill fill = [](const ChangeResult::value_type&) {}) {
+    const Request& request, ChangeCall::Fill fill = [](const ChangeResult::value_type&) {},
+    Extra... extra) {
   server::CallRecord record = host.record(method, context, log::Priority::kInfo);
   record.set_volume(request.name());
   return guarded(context, record, [&]() -> server::UnaryReactor* {
-    auto checked = check(*backend.catalog(), request);
+    auto checked = check(*backend.catalog(), request, extra...);
     if (!checked) return respond(context, record, std::unexpected(checked.error()));
     return submit_change(backend, host, context, record, method, std::move(*checked),
                          std::move(fill));

@@ -19,7 +19,7 @@ model::Condition current_condition(const model::VolumeGroup& group,
 std::optional<model::Condition> reported_condition(const model::VolumeGroup& group,
                                                    const model::LogicalVolume& lv,
                                                    bool is_changing) {
-  if (!lv.is_visible() || lv.role == model::LvRole::kThinPool || model::erasure_of(lv))
+  if (!lv.is_visible() || lv.role == model::LvRole::kThinPool || model::has_reserved_name(lv))
     return std::nullopt;
   // LVM shows the parts of a leg as volumes while it replaces the leg.
   if (lv.name.contains("_rimage_") || lv.name.contains("_rmeta_")) return std::nullopt;

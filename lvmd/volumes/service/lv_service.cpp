@@ -30,10 +30,12 @@ server::UnaryReactor* LvService::ResizeLV(server::Context* context,
 server::UnaryReactor* LvService::CreateLVSnapshot(server::Context* context,
                                                   const proto::CreateLVSnapshotRequest* request,
                                                   proto::CreateLVSnapshotResponse* response) {
-  return handle_change(backend_, host_, "CreateLVSnapshot", *context, *request,
-                       [response](const auto& lv) {
-                         if (lv) fill(*response->mutable_snapshot(), *lv);
-                       });
+  return handle_change(
+      backend_, host_, "CreateLVSnapshot", *context, *request,
+      [response](const auto& lv) {
+        if (lv) fill(*response->mutable_snapshot(), *lv);
+      },
+      context->client_metadata().contains(kBackupMetadata));
 }
 
 }  // namespace lvmd::volumes

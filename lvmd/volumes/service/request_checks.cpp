@@ -73,9 +73,9 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
 }
 
 Result<CheckedChange> check(const model::ClassCatalog& catalog,
-                            const proto::CreateLVSnapshotRequest& request) {
+                            const proto::CreateLVSnapshotRequest& request, bool is_for_backup) {
   ASSIGN_OR_RETURN(const auto device_class, find_class(catalog, request.device_class()));
-  RETURN_IF_ERROR(model::check_snapshot_class(*device_class));
+  if (!is_for_backup) RETURN_IF_ERROR(model::check_snapshot_class(*device_class));
   const std::string& group = device_class->volume_group;
   RETURN_IF_ERROR(model::check_new_lv_name("name", request.name(), group));
   CheckedChange change = change_of(*device_class, request.name());

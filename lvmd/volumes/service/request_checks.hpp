@@ -37,7 +37,10 @@ struct CheckedChange {
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
                                           const proto::ResizeLVRequest& request);
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
-                                          const proto::CreateLVSnapshotRequest& request);
+                                          const proto::CreateLVSnapshotRequest& request,
+                                          bool is_for_backup = false);
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::RevertVolumeRequest& request);
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
                                           const v1::CreateVolumeRequest& request);
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,

@@ -89,7 +89,7 @@ void add_volumes(v1::NodeStatus& node, const ReadModel::View& view,
     if (const auto condition = reported_condition(*view.group, lv, is_changing))
       fill_condition(*volume.mutable_condition(), *condition);
     volume.set_device_class(device_class->name);
-    volume.set_origin(created.source.empty() ? lv.origin : created.source);
+    volume.set_origin(model::source_of(lv));
   }
 }
 

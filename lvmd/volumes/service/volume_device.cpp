@@ -114,6 +114,7 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
   device.set_name(lv.name);
   device.set_writable(lv.writable);
   device.set_snapshot(is_snapshot(lv));
+  device.set_thick_snapshot(lv.role == model::LvRole::kCowSnapshot);
   device.set_adopted(device.snapshot() || !model::creation_of(lv.tags));
   device.set_may_hold_old_data(lv.role == model::LvRole::kPlain && !model::creation_of(lv.tags) &&
                                model::is_object_uid(lv.name));

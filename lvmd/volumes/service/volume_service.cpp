@@ -39,6 +39,21 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
   return change;
 }
 
+Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                            const v1::RevertVolumeRequest& request) {
+  ASSIGN_OR_RETURN(const auto device_class, find_class(catalog, request.device_class()));
+  RETURN_IF_ERROR(model::check_lv_name("name", request.name()));
+  RETURN_IF_ERROR(model::check_revert(request.snapshot(), request.request_time()));
+  CheckedChange change{
+      .volume_group = device_class->volume_group, .volume = request.name(), .request = {}};
+  internal::RevertVolume& revert = *change.request.mutable_revert();
+  revert.set_name(request.name());
+  revert.set_device_class(device_class->name);
+  revert.set_snapshot(request.snapshot());
+  revert.set_request_time(request.request_time());
+  return change;
+}
+
 server::UnaryReactor* VolumeService::CreateVolume(server::Context* context,
                                                   const v1::CreateVolumeRequest* request,
                                                   v1::CreateVolumeResponse* response) {
@@ -56,6 +71,12 @@ server::UnaryReactor* VolumeService::SetIoLimits(server::Context* context,
       [response, catalog = backend_.catalog()](const auto& lv) {
         if (lv) response->set_problem(cgroup::IoMax{catalog->io_cgroups}.problem_of(*lv));
       });
+}
+
+server::UnaryReactor* VolumeService::RevertVolume(server::Context* context,
+                                                  const v1::RevertVolumeRequest* request,
+                                                  v1::RevertVolumeResponse* /*response*/) {
+  return handle_change(backend_, host_, "RevertVolume", *context, *request);
 }
 
 }  // namespace lvmd::volumes

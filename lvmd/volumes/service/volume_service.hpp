@@ -1,4 +1,5 @@
-// Implements lvmd.v1.VolumeService: attributes and IO limits [P-CRYPT-1, P-MKFS-2, P-IO-1].
+// Implements lvmd.v1.VolumeService: attributes, IO limits and revert [P-CRYPT-1, P-MKFS-2,
+// P-IO-1, P-REVERT-1].
 #pragma once
 
 #include "lvmd/server/host.hpp"
@@ -19,6 +20,9 @@ class VolumeService final : public v1::VolumeService::CallbackService {
                                      v1::CreateVolumeResponse* response) override;
   server::UnaryReactor* SetIoLimits(server::Context* context, const v1::SetIoLimitsRequest* request,
                                     v1::SetIoLimitsResponse* response) override;
+  server::UnaryReactor* RevertVolume(server::Context* context,
+                                     const v1::RevertVolumeRequest* request,
+                                     v1::RevertVolumeResponse* response) override;
 
  private:
   Backend& backend_;

@@ -34,7 +34,8 @@ ChangeResult outcome_of(const internal::WorkerReply& reply) {
 std::set<std::string_view> volumes_named_by(const internal::WorkerRequest& request) {
   std::set<std::string_view> names{request.create().name(),     request.snapshot().name(),
                                    request.snapshot().source(), request.resize().name(),
-                                   request.remove().name(),     request.tags().name()};
+                                   request.remove().name(),     request.tags().name(),
+                                   request.revert().name(),     request.revert().snapshot()};
   names.erase("");
   return names;
 }

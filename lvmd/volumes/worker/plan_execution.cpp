@@ -25,7 +25,7 @@ Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) 
   const Intent& intent = plan.intent;
   std::optional<model::LogicalVolume> before;
   if (const model::LogicalVolume* const lv = state.group->find(intent.volume)) before = *lv;
-  if (intent.kind == Intent::Kind::kRemove) {
+  if (intent.kind == Intent::Kind::kRemove || intent.kind == Intent::Kind::kRevert) {
     // The limits may apply to udev, whose scan would keep the volume open for minutes.
     if (!model::io_limits_of(*before).is_unlimited()) monitor_.lift_limits(*before);
     RETURN_IF_ERROR(check_unused(*state.group, *before));
@@ -57,7 +57,9 @@ Status VolumeGroupWorker::execute_plan(const Plan& plan, model::VgState& state) 
 }
 
 Status VolumeGroupWorker::run_commands(const Plan& plan, const model::VolumeGroup& group) {
-  const model::LogicalVolume* source = group.find(plan.intent.creation.source);
+  const model::LogicalVolume* source = plan.intent.kind == Intent::Kind::kSnapshot
+                                           ? group.find(plan.intent.creation.source)
+                                           : nullptr;
   for (const lvm::LvmCommand& command : plan.commands) {
     const Status done = source != nullptr ? take_snapshot(command, *std::exchange(source, nullptr))
                                           : executor_.run(command);
@@ -149,6 +151,8 @@ Status VolumeGroupWorker::execute_removal(const Plan& plan, const model::Logical
     return fail(Code::kInternal, "{} still exists after lvremove", lv.path);
   }
   remove_links(lv, executor_);
+  // A snapshot on a missing disk keeps its origin inactive.
+  if (lv.role == model::LvRole::kCowSnapshot) repair_.wake();
   RETURN_IF_ERROR(check_no_volume_lost(before, *state.group, lv));
   return done ? check_kernel(*state.group, lv) : done;
 }

@@ -1,5 +1,6 @@
 // The methods of ServiceLoop that execute a change, postpone it, and respond.
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "lib/base/failpoint.hpp"
@@ -129,6 +130,13 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
       return worker_.remove(
           {.name = request.remove().name(), .device_class = request.remove().device_class()},
           caller);
+    case internal::WorkerRequest::kRevert:
+      return worker_.revert({.name = request.revert().name(),
+                             .device_class = request.revert().device_class(),
+                             .snapshot = request.revert().snapshot(),
+                             .request_time = request.revert().request_time(),
+                             .now = std::time(nullptr)},
+                            caller);
     case internal::WorkerRequest::kTags: {
       const auto& call = request.tags();
       return worker_.change_tags({.name = call.name(),

@@ -58,6 +58,7 @@ std::optional<ChangeOutcome> prepare_source(Flushes& flushes, const Intent& inte
 }
 
 std::string_view source_of(const SnapshotRequest& request) { return request.source; }
+std::string_view source_of(const RevertRequest& request) { return request.snapshot; }
 template <typename Request>
 std::string_view source_of(const Request& /*request*/) {
   return {};
@@ -210,6 +211,19 @@ ChangeOutcome VolumeGroupWorker::remove(const RemoveRequest& request, model::Cal
   return change(&plan_remove, request, caller);
 }
 
+ChangeOutcome VolumeGroupWorker::revert(const RevertRequest& request, model::Caller caller) {
+  ChangeOutcome outcome = change(&plan_revert_attempt, request, caller);
+  const auto is_done = [&] {
+    const auto* const lv = find_in(outcome.state, request.name).value_or(nullptr);
+    return lv != nullptr && is_reverted(*lv, request) && check_recovered(request.name);
+  };
+  if (!outcome.volume || is_done()) return outcome;
+  outcome = change(&plan_revert, request, caller);
+  outcome.is_postponed = false;
+  // The recovery completes a revert that has failed after the removal of the old LV.
+  return is_done() ? succeeded(request.name, std::move(outcome.state)) : outcome;
+}
+
 ChangeOutcome VolumeGroupWorker::change_tags(const TagsRequest& request, model::Caller caller) {
   return change(&plan_tags, request, caller);
 }
@@ -239,7 +253,7 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
   const auto plan = planner(*state.group, with_known_paths(catalog_, *state.group), request);
   if (!plan) return fail_or_postpone(plan.error(), request.device_class, std::move(state));
   if (auto outcome = prepare_source(flushes_, plan->intent, state)) return *std::move(outcome);
-  if ((std::is_same_v<Request, CreateRequest> || std::is_same_v<Request, ResizeRequest>) &&
+  if (!std::is_same_v<Request, RemoveRequest> && !std::is_same_v<Request, TagsRequest> &&
       !reclaimed && !plan->commands.empty() && pool_of(catalog_, request.device_class).empty())
     return failed(reclaimed.error(), std::move(state));
   const std::vector<model::PhysicalVolume> disks = state.group->physical_volumes;

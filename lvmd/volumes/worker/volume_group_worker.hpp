@@ -23,6 +23,7 @@
 #include "lvmd/volumes/worker/execution/lvm_executor.hpp"
 #include "lvmd/volumes/worker/monitoring/monitor.hpp"
 #include "lvmd/volumes/worker/plan/plan.hpp"
+#include "lvmd/volumes/worker/plan/revert.hpp"
 #include "lvmd/volumes/worker/recovery/recovery.hpp"
 #include "lvmd/volumes/worker/recovery/refresher.hpp"
 #include "lvmd/volumes/worker/recovery/repair.hpp"
@@ -94,6 +95,8 @@ class VolumeGroupWorker {
   [[nodiscard]] ChangeOutcome snapshot(const SnapshotRequest& request, model::Caller caller);
   [[nodiscard]] ChangeOutcome resize(const ResizeRequest& request, model::Caller caller);
   [[nodiscard]] ChangeOutcome remove(const RemoveRequest& request, model::Caller caller);
+  // Is never postponed.
+  [[nodiscard]] ChangeOutcome revert(const RevertRequest& request, model::Caller caller);
   [[nodiscard]] ChangeOutcome change_tags(const TagsRequest& request, model::Caller caller);
 
  private:

@@ -103,6 +103,11 @@ snapshots:
   # Lets the reconcilers store snapshots in a restic repository.
   online: false
 
+# Regular VolumeSnapshots, by the name of the schedule. docs/guides/schedule-backups.md has an example.
+# A schedule needs `cron`, `claimLabels`, `snapshotClass` and `keep` (last, hourly, daily, weekly).
+# Its other keys are namespaces, timeZone, suspend and maxAge.
+backupSchedules: {}
+
 monitoring:
   # These two need the CRDs of the Prometheus Operator.
   podMonitors: false

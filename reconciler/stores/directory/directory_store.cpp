@@ -86,7 +86,7 @@ class WatchedDirectory final : public DirectoryStore {
            .volume_id = record.uid,
            .device_class = record.device_class,
            .vg_name = {},
-           .has_volume = record.created && !record.removing && !is_backed_up(object)});
+           .has_volume = record.created && !record.removing && !may_lack_volume(object)});
     }
     return references;
   }

@@ -58,7 +58,7 @@ std::vector<VolumeReference> ObjectCache::volume_references() const {
          .volume_id = object.volume_id(),
          .device_class = object.spec.device_class,
          .vg_name = object.spec.vg_name,
-         .has_volume = has_volume(object) && !object.removal_wanted && !is_backed_up(object) &&
+         .has_volume = has_volume(object) && !object.removal_wanted && !may_lack_volume(object) &&
                        object.status.volume_id == object.volume_id(),
          .is_imported = object.is_imported(),
          .is_in_status = object.is_imported() && has_volume(object),

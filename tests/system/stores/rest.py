@@ -21,10 +21,10 @@ class RestStore(Store):
     port = 8000
     secrets = (_PASSWORD,)
 
-    def __init__(self, place: Place, program: str, largest: int = 0) -> None:
+    def __init__(self, place: Place, program: str, largest: int = 0, append_only: bool = False) -> None:
         """`largest`: the number of bytes that it accepts (0: no limit)."""
         super().__init__(place, program)
-        self._largest = largest
+        self._largest, self._append_only = largest, append_only
         with tempfile.TemporaryDirectory() as folder:
             made = make_certificates(Path(folder))
             self.ca = made.ca.read_text()
@@ -40,7 +40,8 @@ class RestStore(Store):
         limit = ["--max-size", str(self._largest)] if self._largest else []
         self._start(["--path", self.folder, "--listen", f"127.0.0.1:{self.port}",
                      "--htpasswd-file", f"{FOLDER}/htpasswd", "--tls", "--tls-cert",
-                     f"{FOLDER}/server.crt", "--tls-key", f"{FOLDER}/server.key", *limit])
+                     f"{FOLDER}/server.crt", "--tls-key", f"{FOLDER}/server.key", *limit,
+                     *["--append-only"] * self._append_only])
 
     def location(self, name: str, port: int = port) -> str:
         """The repository `name`, without the user; with `port`, through a relay."""

@@ -114,3 +114,12 @@ TEST_CASE("erase and its rate have defaults and are checked [P-CFG-45, P-CFG-46]
   CHECK(error_of(one + "  erase: zeros\n").contains("device-classes[0].erase: "));
   CHECK(error_of(one + "  erase-rate-mib: 0\n").contains("must be at least 1"));
 }
+
+TEST_CASE("the reserve for backups is a percentage [P-CFG-47]", "[config]") {
+  const std::string one{kOneClass};
+  CHECK(class_of(one).backup_reserve_percent == 20U);
+  CHECK(class_of(one + "  backup-reserve-percent: 100\n").backup_reserve_percent == 100U);
+  for (const char* const wrong : {"0", "101", "20%"})
+    CHECK(error_of(one + "  backup-reserve-percent: " + wrong + "\n")
+              .contains("device-classes[0].backup-reserve-percent: "));
+}

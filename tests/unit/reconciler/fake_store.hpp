@@ -157,6 +157,7 @@ class FakeService : public client::VolumeService {
   std::map<std::string, std::string> owners;
   // The restores for which volumes were created.
   std::map<std::string, std::string> restores;
+  std::map<std::string, std::string> backups;
   // The claims for which volumes were created.
   std::map<std::string, std::string> claims;
   std::map<std::string, VolumeAttributes> attributes;
@@ -213,12 +214,20 @@ class FakeService : public client::VolumeService {
   }
   Result<Quantity> create_snapshot(const client::VolumeName& volume, const std::string& source,
                                    const std::string& access_type, Quantity size,
-                                   const std::string& owner, const std::string& claim) override {
+                                   const std::string& owner, const std::string& claim,
+                                   const std::string& backup) override {
     calls.push_back("snapshot " + volume.name + " of " + source + " " + access_type);
+    if (!backup.empty()) backups[volume.name] = backup;
     if (error) return std::unexpected(*error);
     owners[volume.name] = owner;
     claims[volume.name] = claim;
     return volumes[volume.name] = size;
+  }
+  Status revert(const client::VolumeName& volume, const std::string& snapshot,
+                const std::string& /*request_time*/) override {
+    calls.push_back("revert " + volume.name + " to " + snapshot);
+    if (error) return std::unexpected(*error);
+    return {};
   }
   Status set_io_limits(const client::VolumeName& /*volume*/, const std::string& limits) override {
     calls.push_back("limit " + limits);

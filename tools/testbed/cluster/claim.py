@@ -44,6 +44,11 @@ class Claim:
         """The name of its LV; empty before there is one."""
         return str(self.logical_volume().get("status", {}).get("volumeID", ""))
 
+    def condition(self, kind: str) -> dict[str, str]:
+        """The condition of its LogicalVolume with this type; empty if there is none."""
+        conditions = self.logical_volume().get("status", {}).get("conditions", [])
+        return next((each for each in conditions if each["type"] == kind), {})
+
     def request(self, size: str) -> None:
         """Requests another size."""
         change = {"spec": {"resources": {"requests": {"storage": size}}}}

@@ -16,6 +16,7 @@
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
+#include "lvmd/volumes/worker/plan/commands.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -41,14 +42,18 @@ void add_with_parts(const model::VolumeGroup& group, const model::LogicalVolume&
     if (other.part_of == lv.name) add_with_parts(group, other, paths);
 }
 
+Result<UniqueFd> lock_group(GroupReader& reader, const model::VolumeGroup& group) {
+  ASSIGN_OR_RETURN(auto lock, reader.try_lock_vg());
+  if (lock) return *std::move(lock);
+  return fail(Code::kAborted, "another process holds LVM's lock on volume group {}", group.name);
+}
+
 Status remove_selected(GroupReader& reader, const model::VolumeGroup& group, std::string_view cause,
                        const std::function<Devices(const Devices&)>& select) {
   auto all = devmapper::list_group_devices(group.id);
   RETURN_IF_ERROR(all);
   if (select(*all).empty()) return {};
-  ASSIGN_OR_RETURN(const auto lock, reader.try_lock_vg());
-  if (!lock)
-    return fail(Code::kAborted, "another process holds LVM's lock on volume group {}", group.name);
+  ASSIGN_OR_RETURN(const auto lock, lock_group(reader, group));
   // The first list was read without the lock, possibly during another process's LVM command.
   all = devmapper::list_group_devices(group.id);
   RETURN_IF_ERROR(all);
@@ -120,9 +125,7 @@ Status remove_stale_devices(GroupReader& reader, const model::VolumeGroup& group
 
 Status undo_snapshot_message(GroupReader& reader, const model::VolumeGroup& group,
                              const model::LogicalVolume& lv) {
-  ASSIGN_OR_RETURN(const auto lock, reader.try_lock_vg());
-  if (!lock)
-    return fail(Code::kAborted, "another process holds LVM's lock on volume group {}", group.name);
+  ASSIGN_OR_RETURN(const auto lock, lock_group(reader, group));
   ASSIGN_OR_RETURN(const auto all, devmapper::list_group_devices(group.id));
   for (const GroupDevice& device : all) {
     if (device.volume.lv_id != lv.id) continue;
@@ -131,6 +134,51 @@ Status undo_snapshot_message(GroupReader& reader, const model::VolumeGroup& grou
                 {{log::kVg, group.name}, {log::kLv, lv.name}});
   }
   return {};
+}
+
+Status undo_thick_snapshot(GroupReader& reader, LvmExecutor& executor,
+                           const model::VolumeGroup& group, std::string_view name,
+                           std::string_view source) {
+  const model::LogicalVolume* const found = group.find(source);
+  if (found == nullptr || found->role != model::LvRole::kPlain) return {};
+  const model::LogicalVolume& origin = *found;
+  const auto remove_if = [&](const auto& is_stale) {
+    return remove_selected(reader, group, "an incomplete thick snapshot", [&](Devices all) {
+      std::erase_if(all, std::not_fn(is_stale));
+      return all;
+    });
+  };
+  const auto is_layer = [&origin](const GroupDevice& device) {
+    return device.volume.lv_id == origin.id && device.volume.layer == devmapper::DeviceLayer::kReal;
+  };
+  ASSIGN_OR_RETURN(const auto devices, devmapper::list_group_devices(group.id));
+  const auto layer = std::ranges::find_if(devices, is_layer);
+  const auto top =
+      std::ranges::find(devices, devmapper::LvLayer{.lv_id = origin.id}, &GroupDevice::volume);
+  const bool uses_layer = layer != devices.end() && top != devices.end() &&
+                          std::ranges::count(top->below, layer->listed.number) != 0;
+  // LVM fails to resume a device that has no live table yet, and then leaves the origin suspended.
+  const model::LogicalVolume* const snapshot = group.find(name);
+  const bool is_half_active = snapshot != nullptr && snapshot->origin == origin.name &&
+                              (!uses_layer || !snapshot->is_active());
+  const std::string mapped = model::dm_device_name(group.name, name);
+  RETURN_IF_ERROR(remove_if([&](const GroupDevice& device) {
+    return (device.listed.name == mapped || device.listed.name == mapped + "-cow") &&
+           (is_half_active || !has_volume(group, device.volume.lv_id));
+  }));
+  if (layer == devices.end()) return {};
+  if (uses_layer) {
+    if (std::ranges::count(group.logical_volumes, origin.name, &model::LogicalVolume::origin) != 0)
+      return {};
+    RETURN_IF_ERROR(
+        executor.run(refresh_command(executor.path(origin.name), origin).flushed_by_caller()));
+  } else if (top != devices.end()) {
+    // Its inactive table keeps the layer open.
+    ASSIGN_OR_RETURN(const auto lock, lock_group(reader, group));
+    ASSIGN_OR_RETURN(const auto control, devmapper::DmControl::open());
+    RETURN_IF_ERROR(control.clear(top->listed.number));
+  }
+  return remove_if(is_layer);
 }
 
 Status undo_cache_attachment(GroupReader& reader, const model::VolumeGroup& group,
@@ -179,9 +227,7 @@ Status undo_partial_activation(GroupReader& reader, const model::VolumeGroup& gr
 
 Status disconnect_pool(GroupReader& reader, const model::VolumeGroup& group,
                        const model::LogicalVolume& pool) {
-  ASSIGN_OR_RETURN(const auto lock, reader.try_lock_vg());
-  if (!lock)
-    return fail(Code::kAborted, "another process holds LVM's lock on volume group {}", group.name);
+  ASSIGN_OR_RETURN(const auto lock, lock_group(reader, group));
   // An administrator may have refreshed the pool before the lock was taken.
   ASSIGN_OR_RETURN(const auto now, reader.read().group);
   if (const auto* const same = now.find(pool.name);

@@ -11,6 +11,7 @@
 #include "lib/base/result.hpp"
 #include "lvmd/model/volume_group.hpp"
 #include "lvmd/volumes/worker/execution/group_reader.hpp"
+#include "lvmd/volumes/worker/execution/lvm_executor.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -38,6 +39,13 @@ namespace lvmd::volumes::worker {
 // data, so it is only for a snapshot that no client has received.
 [[nodiscard]] Status undo_snapshot_message(GroupReader& reader, const model::VolumeGroup& group,
                                            const model::LogicalVolume& lv);
+
+// Removes the devices of the thick snapshot `name` if it no longer exists or LVM has not finished
+// its activation, and the layer of `source` if nothing needs that. The caller must then remove the
+// LV. Does nothing unless `source` is a thick volume.
+[[nodiscard]] Status undo_thick_snapshot(GroupReader& reader, LvmExecutor& executor,
+                                         const model::VolumeGroup& group, std::string_view name,
+                                         std::string_view source);
 
 // Removes the devices that LVM created to wipe `cache` and attach it to the volume `name`, which no
 // longer exists. While they exist, LVM cannot attach `cache` to another volume.

@@ -129,6 +129,19 @@ Status check_reloadable(const model::VolumeGroup& group, const model::LogicalVol
   return check_not_moving(lv);
 }
 
+Status check_no_backup(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  for (const model::LogicalVolume& other : group.logical_volumes) {
+    if (other.role != model::LvRole::kCowSnapshot || other.origin != lv.name) continue;
+    if (const auto backup = model::backup_of(other.tags))
+      return fail(Code::kUnavailable,
+                  "thick volume {} cannot be expanded or removed until its backup {} has ended",
+                  lv.name, *backup)
+          .because(reason::kBackupUnderWay)
+          .with(key::kTransfer, *backup);
+  }
+  return {};
+}
+
 Error no_space_for_legs(const model::LogicalVolume& lv) {
   return make_error(Code::kResourceExhausted,
                     "{} cannot grow, because each leg of the mirror needs space on disks that no "

@@ -54,6 +54,10 @@ namespace lvmd::volumes::worker {
                                       const model::LogicalVolume& lv);
 [[nodiscard]] Status check_not_moving(const model::LogicalVolume& lv);
 
+// Returns Unavailable while a thick volume has the temporary snapshot of a backup [P-SNAP-17].
+[[nodiscard]] Status check_no_backup(const model::VolumeGroup& group,
+                                     const model::LogicalVolume& lv);
+
 // The error for a mirror for which model::allocate_expansion() finds too few extents.
 [[nodiscard]] Error no_space_for_legs(const model::LogicalVolume& lv);
 

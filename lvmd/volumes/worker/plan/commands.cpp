@@ -57,8 +57,8 @@ Status check_tagged(const model::LogicalVolume& existing, const model::CreationR
 // For a volume that TopoLVM or an administrator created, only LVM's attributes can be compared.
 Status check_untagged(const model::LogicalVolume& existing, const VolumeSpec& spec) {
   const model::CreationRecord& requested = spec.creation;
-  if (existing.origin != requested.source)
-    return differs(existing, "source_volume", requested.source, existing.origin);
+  if (const std::string source = model::source_of(existing); source != requested.source)
+    return differs(existing, "source_volume", requested.source, source);
   const std::string_view access = existing.writable ? "rw" : "ro";
   const std::string_view requested_access = requested.access_type.empty()
                                                 ? std::string_view{"rw"}
@@ -203,6 +203,15 @@ lvm::LvmCommand snapshot_command(const VolumeSpec& spec, const std::string& name
   add_tags(command, spec);
   command.operand(path_of(spec.device_class.volume_group, spec.creation.source));
   return command;
+}
+
+lvm::LvmCommand thick_snapshot_command(const VolumeSpec& spec, const std::string& name,
+                                       model::Extents reserve) {
+  // LVM zeroes the header of the snapshot through udev's link.
+  return snapshot_command(spec, name, /*udev_sync=*/true)
+      .option("-l", fmt::format("{}", reserve.value))
+      .option("--chunksize", fmt::format("{}b", kThickChunkBytes))
+      .option("--alloc", "normal");
 }
 
 lvm::LvmCommand resize_command(const std::string& group, const std::string& name,

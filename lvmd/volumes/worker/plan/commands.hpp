@@ -63,6 +63,13 @@ struct NewVolume {
 [[nodiscard]] lvm::LvmCommand snapshot_command(const VolumeSpec& spec, const std::string& name,
                                                bool udev_sync);
 
+// Smaller chunks slow down sequential IO. With larger ones, a database fills the reserve sooner.
+inline constexpr std::uint64_t kThickChunkBytes = 32U << 10U;
+// Creates a read-only thick snapshot that can hold `reserve` of overwritten data.
+[[nodiscard]] lvm::LvmCommand thick_snapshot_command(const VolumeSpec& spec,
+                                                     const std::string& name,
+                                                     model::Extents reserve);
+
 [[nodiscard]] lvm::LvmCommand resize_command(const std::string& group, const std::string& name,
                                              model::Extents extents, bool udev_sync);
 // A dry run (--test) of an expansion by one extent.

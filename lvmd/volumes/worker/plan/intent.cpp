@@ -20,11 +20,12 @@ constexpr std::string_view kLastLine = "end";
 constexpr std::uint64_t kMaxCommits = 100;
 
 using Kind = Intent::Kind;
-constexpr std::array<std::pair<Kind, std::string_view>, 5> kKinds{{
+constexpr std::array<std::pair<Kind, std::string_view>, 6> kKinds{{
     {Kind::kCreate, "create"},
     {Kind::kSnapshot, "snapshot"},
     {Kind::kResize, "resize"},
     {Kind::kRemove, "remove"},
+    {Kind::kRevert, "revert"},
     {Kind::kUndo, "undo"},
 }};
 

@@ -21,7 +21,8 @@ struct Intent {
     kSnapshot,  // a new volume with the contents of its source
     kResize,
     kRemove,
-    kUndo,  // removes a new volume that could not be completed
+    kRevert,  // replaces the volume with a copy of the snapshot `creation.source`
+    kUndo,    // removes a new volume that could not be completed
   };
 
   Kind kind = Kind::kCreate;
@@ -33,11 +34,13 @@ struct Intent {
   std::string lv_id;
   // The values of the tags that lvmd sets on a new volume. They identify it while `lv_id` is empty.
   model::CreationRecord creation;
-  // For a removal, the `erase` setting that the device class had when the removal began.
+  // For a change that can remove data, the `erase` setting that the class had when it began.
   model::Erase erase = model::Erase::kNone;
 
   // Returns true if clients must not see the volume while the intent exists.
-  [[nodiscard]] bool hides_volume() const { return kind != Kind::kResize && kind != Kind::kRemove; }
+  [[nodiscard]] bool hides_volume() const {
+    return kind == Kind::kCreate || kind == Kind::kSnapshot || kind == Kind::kUndo;
+  }
 
   // Returns true if `lv` has the UUID `lv_id` or, if that is empty, the tags in `creation`.
   [[nodiscard]] bool refers_to(const model::LogicalVolume& lv) const;

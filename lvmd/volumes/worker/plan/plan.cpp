@@ -69,6 +69,57 @@ Intent intent_of(Intent::Kind kind, const model::VolumeGroup& group, const std::
           .creation = creation};
 }
 
+Status check_thick_source(const model::LogicalVolume& source, const SnapshotRequest& request) {
+  if (source.role != model::LvRole::kPlain)
+    return fail(Code::kFailedPrecondition,
+                "source_volume {} is {}, not a volume of device class {}", request.source,
+                model::kind_of(source), request.device_class)
+        .because(reason::kNotOfClass)
+        .about("source_volume", request.source);
+  if (request.access_type == "ro" && request.size <= model::usable_size(source)) return {};
+  return fail(Code::kInvalidArgument,
+              "a thick snapshot needs the access_type \"ro\", and the size_bytes of its source")
+      .because(reason::kInvalidCombination);
+}
+
+Status check_source(const model::DeviceClass& device_class, const model::LogicalVolume& source,
+                    const SnapshotRequest& request) {
+  if (!device_class.is_thin()) return check_thick_source(source, request);
+  if (source.role != model::LvRole::kThin)
+    return fail(Code::kUnimplemented,
+                "snapshot can be created for only thin volumes: source_volume {} is {}",
+                request.source, model::kind_of(source))
+        .because(reason::kSourceNotThin)
+        .about("source_volume", request.source);
+  if (source.pool != device_class.thin_pool->name)
+    return fail(Code::kFailedPrecondition,
+                "source_volume {} is in pool {}, device class {} uses pool {}", request.source,
+                source.pool, device_class.name, device_class.thin_pool->name)
+        .because(reason::kSourceInOtherPool)
+        .with(key::kPool, source.pool);
+  return {};
+}
+
+// Returns the space for the chunks that the source overwrites during its backup [P-SNAP-16]. It may
+// come from spare-gb, because a full node needs backups too.
+Result<model::Extents> backup_reserve(const model::VolumeGroup& group,
+                                      const model::DeviceClass& device_class, model::Bytes size) {
+  // The table of a snapshot has 16 bytes for each chunk, and the header takes two chunks.
+  const std::uint64_t all = size.value + (size.value / 1024) + (2 * kThickChunkBytes);
+  const model::Extents wanted = model::round_up_to_extents(
+      {std::min(all, std::max(model::kGiB, (all / 100 + 1) * device_class.backup_reserve_percent))},
+      group.extent_size, 1);
+  RETURN_IF_ERROR(model::check_complete(group));
+  const std::uint64_t free = model::max_possible_size(group, {}).value / group.extent_size.value;
+  if (free != 0) return model::Extents{std::min(wanted.value, (free + 1) / 2)};
+  return fail(Code::kResourceExhausted,
+              "volume group {} has no free space for the temporary snapshot of a backup: add a "
+              "disk, or remove a volume",
+              group.name)
+      .because(reason::kNotEnoughSpace)
+      .with(key::kVg, group.name);
+}
+
 // Refuses a plan with a command that LVM cannot parse, before any command runs.
 Result<Plan> checked(Plan plan) {
   for (const lvm::LvmCommand& command : plan.commands) RETURN_IF_ERROR(command.line());
@@ -144,7 +195,8 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
                            const SnapshotRequest& request) {
   ASSIGN_OR_RETURN(const auto found, find_class(catalog, group, request.device_class));
   const model::DeviceClass& device_class = *found;
-  RETURN_IF_ERROR(model::check_snapshot_class(device_class));
+  if (!model::backup_of(request.mutable_tags))
+    RETURN_IF_ERROR(model::check_snapshot_class(device_class));
   RETURN_IF_ERROR(model::check_new_lv_name("name", request.name, group.name));
   ASSIGN_OR_RETURN(auto tags, model::distinct_tags(request.tags));
   RETURN_IF_ERROR(check_mutable_tags(request.mutable_tags));
@@ -176,18 +228,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
     return fail(Code::kNotFound, "source logical volume {} is not found", request.source)
         .because(reason::kSourceNotFound)
         .about("source_volume", request.source);
-  if (source->role != model::LvRole::kThin)
-    return fail(Code::kUnimplemented,
-                "snapshot can be created for only thin volumes: source_volume {} is {}",
-                request.source, model::kind_of(*source))
-        .because(reason::kSourceNotThin)
-        .about("source_volume", request.source);
-  if (source->pool != device_class.thin_pool->name)
-    return fail(Code::kFailedPrecondition,
-                "source_volume {} is in pool {}, device class {} uses pool {}", request.source,
-                source->pool, device_class.name, device_class.thin_pool->name)
-        .because(reason::kSourceInOtherPool)
-        .with(key::kPool, source->pool);
+  RETURN_IF_ERROR(check_source(device_class, *source, request));
   RETURN_IF_ERROR(model::check_restored("source_volume", *source));
   RETURN_IF_ERROR(check_reloadable(group, *source));
   for (std::string& tag : model::content_tags(model::content_of(*source)))
@@ -202,7 +243,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .with(key::kExisting, model::usable_size(*source).value);
   const model::Bytes size = std::max(requested, source->size);
   spec.creation.size = size;
-  RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
+  if (device_class.is_thin()) RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
   RETURN_IF_ERROR(
       model::check_metadata_space(group, model::min_metadata_bytes(variable_tags(spec))));
 
@@ -210,6 +251,14 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
       .commands = {},
       .intent = intent_of(Intent::Kind::kSnapshot, group, request.name, nullptr, spec.creation),
       .metadata_increase = model::max_metadata_bytes(variable_tags(spec), 1)};
+  if (!device_class.is_thin()) {
+    RETURN_IF_ERROR(model::check_accessible(group, *source));
+    ASSIGN_OR_RETURN(const auto reserve, backup_reserve(group, device_class, size));
+    plan.commands.push_back(thick_snapshot_command(spec, request.name, reserve));
+    // The snapshot has data of its source as soon as it exists, even if it is then rolled back.
+    plan.intent.erase = device_class.erase;
+    return checked(std::move(plan));
+  }
   const bool udev_sync = needs_udev_sync(group, *source);
   plan.commands.push_back(snapshot_command(spec, request.name, udev_sync));
   if (size > source->size)
@@ -231,6 +280,7 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
         .because(reason::kVolumeNotFound);
   const model::Bytes size = with_header(request.size, lv->tags);
   if (size <= lv->size) return Plan{};
+  RETURN_IF_ERROR(check_no_backup(group, *lv));
   RETURN_IF_ERROR(check_reloadable(group, *lv));
 
   // Use the volume's own layout, because the class may now have a different one for new volumes.
@@ -290,14 +340,11 @@ Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCata
   ASSIGN_OR_RETURN(const auto found,
                    find_volume(group, catalog, request.device_class, request.name));
   const model::LogicalVolume* const lv = found;
+  RETURN_IF_ERROR(check_no_backup(group, *lv));
   RETURN_IF_ERROR(check_no_dependents(group, *lv));
   RETURN_IF_ERROR(check_not_moving(*lv));
-  model::Erase erase = catalog.find_device_class(request.device_class)->erase;
-  // The pool itself zeroes each chunk before another volume gets it [P-ERASE-1].
-  if (const auto* const pool = group.find(lv->pool);
-      erase == model::Erase::kZero && pool != nullptr && !model::skips_zeroing(*pool))
-    erase = model::Erase::kNone;
-  return checked(plan_remove_unchecked(group, *lv, erase));
+  return checked(plan_remove_unchecked(
+      group, *lv, erase_for(group, *catalog.find_device_class(request.device_class), *lv)));
 }
 
 Plan plan_remove_unchecked(const model::VolumeGroup& group, const model::LogicalVolume& lv,
@@ -305,78 +352,8 @@ Plan plan_remove_unchecked(const model::VolumeGroup& group, const model::Logical
   Plan plan{.commands = removal_commands(group, lv, erase),
             .intent = intent_of(Intent::Kind::kRemove, group, lv.name, &lv, {})};
   plan.intent.erase = erase;
-  return plan;
-}
-
-namespace {
-
-bool contains(std::span<const std::string> tags, std::string_view tag) {
-  return std::ranges::find(tags, tag) != tags.end();
-}
-
-Status check_request(const TagsRequest& request) {
-  for (const auto* const tags : {&request.add, &request.remove})
-    for (const std::string& tag : *tags) RETURN_IF_ERROR(model::check_mutable_tag(tag));
-  for (const std::string& tag : request.add)
-    if (contains(request.remove, tag))
-      return fail(Code::kInvalidArgument,
-                  "tag \"{}\" is both in the tags to add and in the tags to remove", tag);
-  for (const std::string& key : request.replace)
-    RETURN_IF_ERROR(
-        model::check_mutable_tag(fmt::format("{}{}=value", model::kPrivateTagPrefix, key)));
-  return {};
-}
-
-std::string_view value_of(std::string_view tag) { return tag.substr(tag.find('=') + 1); }
-
-// A key has at most one value.
-Status check_single(const std::string& volume, std::span<const std::string> tags,
-                    const std::string& added) {
-  const std::string_view key = model::private_key(added);
-  for (const std::string& tag : tags)
-    if (tag != added && model::private_key(tag) == key)
-      return fail(Code::kFailedPrecondition,
-                  "volume {} has the tag {}={} and cannot have {}={} too", volume, key,
-                  value_of(tag), key, value_of(added))
-          .because(reason::kMarkDiffers)
-          .about(key, value_of(added))
-          .with(key::kExisting, value_of(tag));
-  return {};
-}
-
-}  // namespace
-
-Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
-                       const TagsRequest& request) {
-  ASSIGN_OR_RETURN(const auto found,
-                   request.device_class.empty()
-                       ? find_volume(group, request.name)
-                       : find_volume(group, catalog, request.device_class, request.name));
-  const model::LogicalVolume& lv = *found;
-  RETURN_IF_ERROR(check_request(request));
-  std::vector<std::string> removed;
-  std::vector<std::string> after;
-  for (const std::string& tag : lv.tags) {
-    const bool replaced =
-        contains(request.replace, model::private_key(tag)) && !contains(request.add, tag);
-    (replaced || contains(request.remove, tag) ? removed : after).push_back(tag);
-  }
-  std::vector<std::string> added;
-  for (const std::string& tag : request.add) {
-    if (contains(after, tag)) continue;
-    RETURN_IF_ERROR(check_single(lv.name, after, tag));
-    added.push_back(tag);
-    after.push_back(tag);
-  }
-  if (added.empty() && removed.empty()) return Plan{};
-  RETURN_IF_ERROR(model::check_complete(group));
-  lvm::LvmCommand command = tags_command(group.name, lv.name, added, removed);
-  RETURN_IF_ERROR(command.line());
-  Plan plan{.commands = {std::move(command)}};
-  plan.intent.volume = lv.name;
-  plan.only_if_blank = request.only_if_blank && !added.empty();
-  plan.single_commit = true;
-  plan.metadata_increase = model::min_metadata_bytes(added);
+  // LVM suspends the origin, so a recovery must know it.
+  if (lv.role == model::LvRole::kCowSnapshot) plan.intent.creation.source = lv.origin;
   return plan;
 }
 

@@ -87,7 +87,7 @@ struct TagsRequest {
 [[nodiscard]] Result<Plan> plan_create(const model::VolumeGroup& group,
                                        const model::ClassCatalog& catalog,
                                        const CreateRequest& request);
-// Plans a thin snapshot (P-SNAP). The plan is empty if an identical snapshot exists (P-IDEM).
+// Plans a snapshot (P-SNAP). The plan is empty if an identical snapshot exists (P-IDEM).
 [[nodiscard]] Result<Plan> plan_snapshot(const model::VolumeGroup& group,
                                          const model::ClassCatalog& catalog,
                                          const SnapshotRequest& request);

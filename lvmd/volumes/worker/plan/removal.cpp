@@ -62,11 +62,26 @@ bool can_erase_in_place(const model::VolumeGroup& group, const model::LogicalVol
   return model::check_complete(group) && model::check_metadata_space(group, increase);
 }
 
+model::Erase erase_for(const model::VolumeGroup& group, const model::DeviceClass& device_class,
+                       const model::LogicalVolume& lv) {
+  // The pool itself zeroes each chunk before another volume gets it [P-ERASE-1].
+  if (const auto* const pool = group.find(lv.pool);
+      device_class.erase == model::Erase::kZero && pool != nullptr && !model::skips_zeroing(*pool))
+    return model::Erase::kNone;
+  return device_class.erase;
+}
+
 std::vector<lvm::LvmCommand> removal_commands(const model::VolumeGroup& group,
                                               const model::LogicalVolume& lv, model::Erase erase) {
   const bool udev_sync = needs_udev_sync(group, lv);
-  // LVM loads a new table for the origin of a thick snapshot, and may have to activate a pool.
-  if ((lv.partial && lv.role == model::LvRole::kCowSnapshot) || model::needs_partial_activation(lv))
+  // LVM loads a new table for the origin. That needs no flush, for which the worker must not wait.
+  if (lv.role == model::LvRole::kCowSnapshot) {
+    lvm::LvmCommand command = remove_command(group.name, lv.name, udev_sync).flushed_by_caller();
+    if (lv.partial || model::needs_partial_activation(lv)) command.in_partial_mode();
+    return {std::move(command)};
+  }
+  // LVM may have to activate a pool.
+  if (model::needs_partial_activation(lv))
     return {remove_command(group.name, lv.name, udev_sync).in_partial_mode()};
   if (erase == model::Erase::kNone || !can_erase_in_place(group, lv))
     return {remove_command(group.name, lv.name, udev_sync)};

@@ -17,6 +17,11 @@ namespace lvmd::volumes::worker {
 [[nodiscard]] bool can_erase_in_place(const model::VolumeGroup& group,
                                       const model::LogicalVolume& lv);
 
+// Returns how to erase `lv`, which is a volume of the class.
+[[nodiscard]] model::Erase erase_for(const model::VolumeGroup& group,
+                                     const model::DeviceClass& device_class,
+                                     const model::LogicalVolume& lv);
+
 // Returns the commands that remove `lv` or rename it for erasure. Call prepare_removal() before you
 // run them.
 [[nodiscard]] std::vector<lvm::LvmCommand> removal_commands(const model::VolumeGroup& group,

@@ -22,6 +22,7 @@
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
+#include "lvmd/volumes/worker/recovery/revert_recovery.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -79,6 +80,7 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
                             : run(executor, activate_command(executor.path(lv.name), lv));
     return std::unexpected(removable.error());
   }
+  RETURN_IF_ERROR(undo_thick_snapshot(reader, executor, group, lv.name, lv.origin));
   Result<Progress> removed = Progress::kContinue;
   for (const lvm::LvmCommand& command : removal_commands(group, lv, intent.erase))
     if (removed) removed = run(executor, command);
@@ -157,6 +159,8 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
 Status remove_leftovers(const model::VolumeGroup& group, const Intent& intent,
                         const model::ClassCatalog& catalog, GroupReader& reader,
                         LvmExecutor& executor) {
+  RETURN_IF_ERROR(
+      undo_thick_snapshot(reader, executor, group, intent.volume, intent.creation.source));
   const bool removes = intent.kind == Intent::Kind::kRemove || intent.kind == Intent::Kind::kUndo;
   const std::string path = cache_options(intent.creation, catalog)["cachevol"];
   const model::LogicalVolume* const cache = group.find(path.substr(path.rfind('/') + 1));
@@ -173,6 +177,10 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
   if (!state.group) return std::unexpected(state.group.error());
   const model::VolumeGroup& group = *state.group;
   if (group.id != intent.vg_id) return Progress::kSettled;
+  if (intent.kind == Intent::Kind::kRevert) {
+    ASSIGN_OR_RETURN(const bool is_settled, recover_revert(group, intent, reader, executor));
+    return is_settled ? Progress::kSettled : Progress::kContinue;
+  }
   const model::LogicalVolume* const lv = group.find(intent.volume);
   if (lv == nullptr || !intent.refers_to(*lv))
     return settled_if(remove_leftovers(group, intent, catalog, reader, executor));
@@ -182,21 +190,15 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
                 "the {} operation is too old to finish automatically: it began at metadata "
                 "sequence number {}, and the volume group is now at {}",
                 to_string(intent.kind), intent.seqno, group.seqno);
-  switch (intent.kind) {
-    case Intent::Kind::kCreate:
-    case Intent::Kind::kSnapshot:
-      if (may_be_half_built(*lv, intent.creation, catalog))
-        return discard(group, *lv, intent, reader, executor);
-      return complete(group, *lv, intent, reader, executor);
-    case Intent::Kind::kResize:
-      return load_size(*lv, executor);
-    case Intent::Kind::kRemove:
-      RETURN_IF_ERROR(prepare_removal(intents, group, *lv, intent.erase));
-      return remove(group, *lv, intent, reader, executor);
-    case Intent::Kind::kUndo:
-      return discard(group, *lv, intent, reader, executor);
-  }
-  return fail(Code::kInternal, "unknown kind of intent");
+  if (intent.kind == Intent::Kind::kResize) return load_size(*lv, executor);
+  // An interrupted thick snapshot may have missed writes to its origin.
+  const bool is_thick_snapshot = intent.kind == Intent::Kind::kSnapshot && lv->pool.empty();
+  if ((intent.kind == Intent::Kind::kCreate || intent.kind == Intent::Kind::kSnapshot) &&
+      !is_thick_snapshot && !may_be_half_built(*lv, intent.creation, catalog))
+    return complete(group, *lv, intent, reader, executor);
+  RETURN_IF_ERROR(prepare_removal(intents, group, *lv, intent.erase));
+  return intent.kind == Intent::Kind::kRemove ? remove(group, *lv, intent, reader, executor)
+                                              : discard(group, *lv, intent, reader, executor);
 }
 
 // Returns false if another process holds LVM's lock, because it may have suspended the devices.

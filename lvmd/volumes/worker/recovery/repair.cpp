@@ -59,7 +59,7 @@ bool is_size_different(const model::LogicalVolume& lv) {
 }
 
 bool has_lvmd_tags(const model::LogicalVolume& lv) {
-  return lv.is_visible() && !model::erasure_of(lv) && model::creation_of(lv.tags);
+  return lv.is_visible() && !model::has_reserved_name(lv) && model::creation_of(lv.tags);
 }
 
 bool lacks_link(const model::LogicalVolume& lv) {
@@ -87,8 +87,8 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
   const bool is_pool = lv.role == model::LvRole::kThinPool;
   std::vector<Finding> findings;
   // A volume that TopoLVM created. A final "k" in lv_attr is the activation skip flag.
-  if (activate && !creation && model::is_managed(lv) && lv.is_visible() && !model::erasure_of(lv) &&
-      !lv.is_active() && !lv.attr.ends_with('k'))
+  if (activate && !creation && model::is_managed(lv) && lv.is_visible() &&
+      !model::has_reserved_name(lv) && !lv.is_active() && !lv.attr.ends_with('k'))
     findings.push_back({.what = "is not active", .repair = activate_command(path, lv)});
   if (!is_pool && !has_lvmd_tags(lv)) return findings;
   if (lv.is_active() && lv.device->suspended)

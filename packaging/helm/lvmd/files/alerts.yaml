@@ -156,6 +156,22 @@ groups:
             LogicalVolumes.
           runbook_url: docs/operations/runbook.md#lvmdbackuppending
 
+      # A claim without a backup has the age +Inf. A schedule without claims has no age.
+      - alert: LvmdBackupOverdue
+        expr: >-
+          min by (schedule, claim) (lvmd_csi_controller_backup_age_seconds)
+          > on (schedule) group_left max by (schedule) (lvmd_csi_controller_backup_max_age_seconds)
+          or (max by (schedule) (lvmd_csi_controller_backup_max_age_seconds)
+          unless on (schedule) lvmd_csi_controller_backup_age_seconds)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A scheduled backup is overdue.
+          description: >-
+            The schedule {{ $labels.schedule }} has no recent backup of
+            {{ or $labels.claim "any claim" }}. Read the log of its last job.
+          runbook_url: docs/operations/runbook.md#lvmdbackupoverdue
+
       # The next two alerts fire when the metrics of the alerts above are absent.
       - alert: LvmdUnreachable
         expr: lvmd_reconciler_lvmd_connected == 0

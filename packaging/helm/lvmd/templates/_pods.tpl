@@ -86,3 +86,27 @@
   {{- include "lvmd.fields" (list 2 (pick $values.sidecars "resources")) }}
   volumeMounts: *socket
 {{- end }}
+
+{{- /* A schedule as the JSON that csi-controller reads. Arguments: its name, its values. */}}
+{{- define "lvmd.schedule" }}
+{{- $schedule := last . }}
+{{- $labels := list }}
+{{- range $key, $value := $schedule.claimLabels }}
+{{- $labels = append $labels (printf "%s=%v" $key $value) }}
+{{- end }}
+{{- /* Without maxAge, the least frequent field of the cron expression gives an upper bound. */}}
+{{- $cron := get (dict "@hourly" "0 * * * *" "@daily" "0 0 * * *" "@midnight" "0 0 * * *"
+      "@weekly" "0 0 * * 0" "@monthly" "0 0 1 * *" "@yearly" "0 0 1 1 *" "@annually" "0 0 1 1 *")
+      $schedule.cron | default $schedule.cron | replace "?" "*" }}
+{{- $fields := regexSplit " +" (trim $cron) -1 }}
+{{- $hours := 2 }}
+{{- if ne (index $fields 3) "*" }}{{ $hours = 8760 }}
+{{- else if ne (index $fields 2) "*" }}{{ $hours = 768 }}
+{{- else if ne (index $fields 4) "*" }}{{ $hours = 170 }}
+{{- else if regexMatch "^[*]/[0-9]+$" (index $fields 1) }}{{ $hours = add 2 (trimPrefix "*/" (index $fields 1)) }}
+{{- else if ne (index $fields 1) "*" }}{{ $hours = 26 }}
+{{- end }}
+{{- pick $schedule "namespaces" "snapshotClass" "keep" | merge (dict "name" (first .)
+      "selector" (join "," $labels) "maxAge" ($schedule.maxAge | default (printf "%dh" $hours)))
+      | toJson }}
+{{- end }}

@@ -105,3 +105,22 @@ TEST_CASE("a wrong command line is refused, with the flag [C-CLI-11]", "[csi][ap
   const std::string flag = "--driver-name=" + long_name;
   CHECK(refusal({kServer, flag.c_str()}).contains("at most 63"));
 }
+
+TEST_CASE("a schedule's errors name the field [C-CLI-15, C-CLI-16]", "[csi][app]") {
+  const std::string valid =
+      R"({"name": "db", "selector": "a=b", "snapshotClass": "s3", "keep": {"daily": 7},
+          "maxAge": "26h", "namespaces": ["shop"]})";
+  const ParsedFlags parsed = parse_flags({kServer, "--run-backup-schedule", valid.c_str()});
+  REQUIRE(parsed.options);
+  CHECK(parsed.options->schedule_to_run.value_or(Schedule{}).max_age == std::chrono::hours{26});
+  const auto [right, wrong, field] =
+      GENERATE(table<std::string, std::string, std::string>({{"db", "D B", "name"},
+                                                             {"a=b", "", "selector"},
+                                                             {"s3", "", "snapshotClass"},
+                                                             {"7", "0", "keep"},
+                                                             {"26h", "1d", "maxAge"},
+                                                             {"\"shop\"", "1", "namespaces"}}));
+  std::string text = valid;
+  text.replace(text.find(right), right.size(), wrong);
+  CHECK(parse_flags({kServer, "--backup-schedule", text.c_str()}).err.contains('"' + field + '"'));
+}

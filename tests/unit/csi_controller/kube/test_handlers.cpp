@@ -2,6 +2,7 @@
 #include <string>
 
 #include "csi_controller/kube/handlers.hpp"
+#include "csi_controller/service/placement.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;

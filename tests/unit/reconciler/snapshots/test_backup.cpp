@@ -13,8 +13,11 @@ TEST_CASE("an online snapshot is created and its backup started in one reconcili
           "[reconciler][online]") {
   OnlineWorld world;
   world.be_snapshot();
+  world.store.object.annotations["lvmd.io/snapshot-mode"] = "online";
   CHECK(world.reconcile() == ReconcileResult::kWaiting);
   CHECK(world.service.calls == Calls{"find ssd", "snapshot uid-s of uid-o ro"});
+  // This permits a thick source [R-ONLINE-17].
+  CHECK(world.service.backups["uid-s"] == "uid-s");
   CHECK(world.transfers.calls == Calls{"backup uid-s at " + kRepository});
   CHECK(world.transfers.used.settings.credentials.password == "p");
   CHECK(world.snapshot().phase == SnapshotPhase::kRunning);

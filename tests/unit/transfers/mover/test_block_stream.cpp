@@ -44,7 +44,7 @@ std::string sample() {
 std::string stream_of(const std::string& content, BlockStreamWriter& writer) {
   std::string stream = writer.header();
   for (std::size_t at = 0; at < content.size(); at += kMaxRunBytes)
-    stream += writer.runs(std::string_view{content}.substr(at, kMaxRunBytes));
+    stream += writer.runs(at, std::string_view{content}.substr(at, kMaxRunBytes));
   return stream + writer.trailer();
 }
 

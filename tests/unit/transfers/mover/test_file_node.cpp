@@ -1,5 +1,6 @@
 #include <string>
 
+#include "lib/base/timestamp.hpp"
 #include "lvmd/transfers/mover/file_node.hpp"
 #include "tests/catch_runner/catch.hpp"
 
@@ -25,11 +26,11 @@ struct stat as_stored() {
 }  // namespace
 
 TEST_CASE("times are parsed in the format that Go writes", "[mover]") {
-  CHECK(parse_time("1970-01-01T00:00:00Z") == FileTime{0, 0});
-  CHECK(parse_time("2026-01-02T03:04:05.000000006Z") == FileTime{1767323045, 6});
-  CHECK(parse_time("2026-01-02T05:04:05.5+02:00") == FileTime{1767323045, 500'000'000});
-  CHECK(parse_time("2026-01-01T21:34:05.123456789-05:30") == FileTime{1767323045, 123'456'789});
-  CHECK(parse_time("1969-12-31T23:59:59.25Z") == FileTime{-1, 250'000'000});
+  CHECK(parse_time("1970-01-01T00:00:00Z") == UnixTime{0, 0});
+  CHECK(parse_time("2026-01-02T03:04:05.000000006Z") == UnixTime{1767323045, 6});
+  CHECK(parse_time("2026-01-02T05:04:05.5+02:00") == UnixTime{1767323045, 500'000'000});
+  CHECK(parse_time("2026-01-01T21:34:05.123456789-05:30") == UnixTime{1767323045, 123'456'789});
+  CHECK(parse_time("1969-12-31T23:59:59.25Z") == UnixTime{-1, 250'000'000});
   for (const char* const text :
        {"", "2026", "2026-01-02", "2026-13-02T03:04:05Z", "2026-01-02T03:04:05",
         "2026-01-02T03:04:05Zx", "2026-01-02 03:04:05Z", "-026-01-02T03:04:05Z"})

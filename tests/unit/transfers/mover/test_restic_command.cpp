@@ -47,7 +47,7 @@ std::vector<CommandLine> all_of(const ResticCommands& commands) {
           commands.dump_files("1"),
           commands.dump_blocks("1"),
           commands.forget({"1", "2"}),
-          commands.forget_only("1"),
+          commands.list_snapshots(),
           commands.prune()};
 }
 
@@ -151,12 +151,12 @@ TEST_CASE("a restore omits trusted.* attributes if restic supports it [P-XFER-4]
   CHECK(has(ResticCommands{world.job, *files}.restore_files("1").arguments, exclusion));
 }
 
-TEST_CASE("a deletion removes every snapshot and frees their space [P-XFER-11]", "[mover]") {
+TEST_CASE("a deletion removes every snapshot before it frees any data [P-XFER-11]", "[mover]") {
   const ResticSetting world;
   const auto files =
       SecretFiles::make("/repository", world.job.repository(), world.job.credentials());
   REQUIRE(files);
   const CommandLine line = ResticCommands{world.job, *files}.forget({"1", "2"});
-  for (const char* const argument : {"forget", "--prune", "1", "2"})
-    CHECK(has(line.arguments, argument));
+  CHECK_FALSE(has(line.arguments, "--prune"));
+  for (const char* const argument : {"forget", "1", "2"}) CHECK(has(line.arguments, argument));
 }

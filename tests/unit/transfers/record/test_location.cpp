@@ -17,10 +17,29 @@ TEST_CASE("S3, REST and local repositories are accepted", "[transfer]") {
 }
 
 TEST_CASE("other backends, missing hosts and unsafe paths are rejected", "[transfer]") {
-  for (const char* const location :
-       {"", "/", "srv", "/srv/", "/srv//x", "/srv/../etc", "/srv/./x", "/srv/\n", "sftp:host:/x",
-        "rclone:x:y", "rest:ftp://host/", "rest:", "s3:", "s3:https://", "rest:https:///x",
-        "s3:https://host/a b", "local:/srv"}) {
+  for (const char* const location : {"",
+                                     "/",
+                                     "srv",
+                                     "/srv/",
+                                     "/srv//x",
+                                     "/srv/../etc",
+                                     "/srv/./x",
+                                     "/srv/\n",
+                                     "sftp:host:/x",
+                                     "rclone:x:y",
+                                     "rest:ftp://host/",
+                                     "rest:",
+                                     "s3:",
+                                     "s3:https://",
+                                     "rest:https:///x",
+                                     "s3:https://host/a b",
+                                     "local:/srv",
+                                     "s3:https://host",
+                                     "s3:https://host/b/prefix",
+                                     "s3:host/a..b",
+                                     "s3:host/-abc",
+                                     "s3:host/a!b",
+                                     "s3:host/10.0.0.1"}) {
     const auto refused = check_location("repository.location", location);
     REQUIRE_FALSE(refused);
     CHECK(refused.error().code == Code::kInvalidArgument);

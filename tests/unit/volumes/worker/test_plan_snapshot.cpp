@@ -1,3 +1,4 @@
+#include "lvmd/model/tags.hpp"
 #include "sample_group.hpp"
 #include "tests/catch_runner/catch.hpp"
 
@@ -146,4 +147,41 @@ TEST_CASE("a repeated request finds an encrypted copy whose source is gone [P-CR
   request.source = "gone";
   request.size = {6 * kExtent};
   CHECK(plan(request, with(sample_group(), snap)).value().commands.empty());
+}
+
+TEST_CASE("the reserve of a thick snapshot follows its source and the free space [P-SNAP-16]",
+          "[worker]") {
+  // In extents of 4 MiB.
+  const auto [size, free, reserve] = GENERATE(table<std::uint64_t, std::uint64_t, std::uint64_t>(
+      {{4, 100, 5}, {512, 9000, 256}, {25600, 90000, 5126}, {25600, 300, 150}, {4, 1, 1}}));
+  auto source = volume("thick", model::LvRole::kPlain, size);
+  source.device.emplace().live_table = true;
+  auto group = with(sample_group(), source);
+  group.physical_volumes = {{.id = "a", .device = "/dev/vdb", .size = {200000}, .free = {free}}};
+  const SnapshotRequest request{.name = "snap",
+                                .device_class = "spared",
+                                .source = "thick",
+                                .access_type = "ro",
+                                .mutable_tags = {model::backup_tag("b1")}};
+  const auto planned = plan(request, group);
+  REQUIRE(planned);
+  CHECK(lines(*planned).at(0).contains(" -l " + std::to_string(reserve) + " "));
+  group.physical_volumes.front().free = {0};
+  CHECK(plan(request, group).error().code == Code::kResourceExhausted);
+}
+
+TEST_CASE("a thick volume waits for its backup before it grows or is removed [P-SNAP-17]",
+          "[worker]") {
+  auto snapshot = volume("snap", model::LvRole::kCowSnapshot, 4);
+  snapshot.origin = "plain";
+  snapshot.tags = {model::backup_tag("b1")};
+  const auto group = with(sample_group(), snapshot);
+  namespace worker = lvmd::volumes::worker;
+  for (const auto& planned :
+       {worker::plan_resize(group, classes_of_vg0(), {"plain", "ssd", {5 * kExtent}}),
+        worker::plan_remove(group, classes_of_vg0(), {"plain", "ssd"})}) {
+    REQUIRE_FALSE(planned);
+    CHECK(planned.error().code == Code::kUnavailable);
+    CHECK(planned.error().reason == "BACKUP_UNDER_WAY");
+  }
 }

@@ -69,6 +69,11 @@ spec:
             {{- if .Values.controller.deletedNodes.deleteClaims }}
             - --delete-claims-of-deleted-nodes
             {{- end }}
+            {{- range $name, $schedule := .Values.backupSchedules }}
+            {{- if $schedule }}
+            - {{ print "--backup-schedule=" (include "lvmd.schedule" (list $name $schedule)) | quote }}
+            {{- end }}
+            {{- end }}
             {{- range .Values.controller.extraArgs }}
             - {{ quote . }}
             {{- end }}

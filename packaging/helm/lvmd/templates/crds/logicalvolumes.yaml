@@ -423,8 +423,9 @@ spec:
                       type: string
                 conditions:
                   description: >-
-                    Ready: the volume exists as requested. Resized: it has the requested size. If a
-                    condition is False or Unknown, reason and message explain why.
+                    Ready: the volume exists as requested. Resized: it has the requested size.
+                    Reverted: the last requested revert has succeeded. If a condition is False or
+                    Unknown, reason and message explain why.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

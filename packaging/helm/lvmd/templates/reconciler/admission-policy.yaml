@@ -108,7 +108,7 @@ spec:
     - name: ownTypes
       expression: >-
         ['Ready', 'Resized', 'BackupReady', 'RestoreReady', 'LVMSnapshotCleaned',
-        'SnapshotDeleteEnsured']
+        'SnapshotDeleteEnsured', 'Reverted']
     - name: oldConditions
       expression: variables.oldStatus.?conditions.orValue([])
     - name: newConditions

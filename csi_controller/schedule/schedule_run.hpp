@@ -1,0 +1,15 @@
+// One run of a backup schedule, which a CronJob starts [C-SCHED-1, C-SCHED-2].
+#pragma once
+
+#include "csi_controller/schedule/schedule.hpp"
+#include "lib/api/logical_volume.hpp"
+
+namespace lvmd::controller {
+
+// Creates a VolumeSnapshot of each claim whose previous one has ended, waits up to ten minutes for
+// them, and deletes the expired ones. Continues with the other claims after an error, and returns
+// one at the end. The objects are its only state, so it can be killed, and runs can be concurrent.
+[[nodiscard]] Status run_schedule(kube::HttpClient& http, api::Group group,
+                                  const Schedule& schedule);
+
+}  // namespace lvmd::controller

@@ -1,0 +1,40 @@
+#include "lib/api/retention.hpp"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+
+namespace lvmd::inline api {
+
+std::vector<std::size_t> expired_backups(std::span<const std::int64_t> times, const Retention& keep,
+                                         std::int64_t now) {
+  constexpr std::int64_t kHour = 3600;
+  constexpr std::int64_t kDay = 24 * kHour;
+  constexpr std::int64_t kClockSkew = 300;
+  // 1970 began on a Thursday.
+  constexpr std::int64_t kSinceMonday = 3 * kDay;
+  struct Rule {
+    std::int64_t period;
+    std::int64_t left;
+    std::optional<std::int64_t> newer{};
+  };
+  std::array rules{Rule{.period = kHour, .left = keep.hourly},
+                   Rule{.period = kDay, .left = keep.daily},
+                   Rule{.period = 7 * kDay, .left = keep.weekly}};
+  std::int64_t last = std::max<std::int64_t>(keep.last, 1);
+  std::vector<std::size_t> expired;
+  for (std::size_t index = times.size(); index-- > 0;) {
+    if (times[index] > now + kClockSkew) continue;
+    bool is_kept = last-- > 0;
+    for (Rule& rule : rules) {
+      const std::int64_t period = (times[index] + kSinceMonday) / rule.period;
+      if (std::exchange(rule.newer, period) != period && rule.left-- > 0) is_kept = true;
+    }
+    if (!is_kept) expired.push_back(index);
+  }
+  std::ranges::reverse(expired);
+  return expired;
+}
+
+}  // namespace lvmd::inline api

@@ -1,0 +1,136 @@
+#include "lvmd/transfers/service/temporary_snapshots.hpp"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "lib/base/log.hpp"
+#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/condition.hpp"
+#include "lvmd/model/membership.hpp"
+#include "lvmd/model/tags.hpp"
+#include "lvmd/transfers/record/record.hpp"
+
+namespace lvmd::transfers {
+namespace {
+
+constexpr std::chrono::seconds kSweepInterval{2};
+constexpr std::chrono::seconds kRemovalRetry{30};
+// lvmctl repeats a request every second, and does not return after its end.
+constexpr std::chrono::seconds kIdleLimit{30};
+// The reconciler repeats a request at least once a minute, and returns after a boot.
+constexpr std::chrono::minutes kIdleLimitWithOwner{10};
+
+void remove_snapshot(volumes::Backend& backend, const model::DeviceClass& device_class,
+                     const model::LogicalVolume& lv) {
+  const auto worker = backend.worker(device_class.volume_group);
+  if (worker == nullptr) return;
+  internal::WorkerRequest request;
+  request.mutable_remove()->set_name(lv.name);
+  request.mutable_remove()->set_device_class(device_class.name);
+  worker->submit(
+      std::move(request), "removing the temporary snapshot " + lv.path,
+      [path = lv.path](const volumes::ChangeResult& outcome) {
+        if (outcome)
+          log::notice(fmt::format("removed the unused temporary snapshot {}", path));
+        else if (outcome.error().code != Code::kNotFound)
+          log::warning(fmt::format("cannot remove the temporary snapshot {}: {}. lvmd keeps trying",
+                                   path, outcome.error().message));
+      });
+}
+
+}  // namespace
+
+std::optional<std::chrono::seconds> idle_limit(const model::VolumeGroup& group,
+                                               const model::LogicalVolume& lv,
+                                               const std::optional<v1::Transfer>& backup) {
+  if (!model::backup_of(lv.tags) || lv.writable) return std::nullopt;
+  // A commit would mark a late disk as missing. That is worth it only to activate the origin.
+  if (!model::check_complete(group)) {
+    const model::LogicalVolume* const origin = group.find(lv.origin);
+    if (lv.disk_access != model::DiskAccess::kMissing || origin == nullptr ||
+        origin->disk_access == model::DiskAccess::kMissing)
+      return std::nullopt;
+    return kIdleLimit;
+  }
+  if (!model::owner_of(lv.tags)) return kIdleLimit;
+  // The owner can retry the backup of a thin snapshot at any time.
+  if (lv.role == model::LvRole::kThin) return std::nullopt;
+  const bool has_failed =
+      backup && (backup->phase() == v1::PHASE_CANCELLED ||
+                 (backup->phase() == v1::PHASE_FAILED && !backup->error().transient()));
+  if (has_failed || condition_of(group, lv).reason == "SnapshotInvalid") return kSweepInterval;
+  return kIdleLimitWithOwner;
+}
+
+TemporarySnapshots::TemporarySnapshots(volumes::Backend& backend, TransferIndex& index)
+    : backend_(backend), index_(index) {
+  backend_.set_listener([this] {
+    const std::lock_guard lock{mutex_};
+    has_changed_ = true;
+    changed_.notify_one();
+  });
+  thread_ = std::jthread{[this](const std::stop_token& stop) { run(stop); }};
+}
+
+void TemporarySnapshots::renew(const std::string& backup_id) {
+  const std::lock_guard lock{mutex_};
+  for (auto& [id, snapshot] : snapshots_)
+    if (snapshot.backup_id == backup_id) snapshot.used_at = Clock::now();
+}
+
+void TemporarySnapshots::run(const std::stop_token& stop) {
+  std::unique_lock lock{mutex_};
+  while (!stop.stop_requested()) {
+    if (!changed_.wait(lock, stop, [this] { return has_changed_ || !snapshots_.empty(); })) return;
+    has_changed_ = false;
+    lock.unlock();
+    sweep();
+    lock.lock();
+    changed_.wait_for(lock, stop, kSweepInterval, [] { return false; });
+  }
+}
+
+bool TemporarySnapshots::is_due(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                                const std::string& backup_id) {
+  std::optional<v1::Transfer> backup;
+  if (const auto record = index_.look_up({.operation = v1::OPERATION_BACKUP, .id = backup_id}))
+    backup = record->transfer();
+  const auto limit = idle_limit(group, lv, backup);
+  const auto now = Clock::now();
+  const std::lock_guard lock{mutex_};
+  if (!limit) {
+    snapshots_.erase(lv.id);
+    return false;
+  }
+  Snapshot& known = snapshots_.try_emplace(lv.id, Snapshot{.backup_id = backup_id}).first->second;
+  if (backup && !has_ended(backup->phase())) known.used_at = now;
+  if (now - known.used_at < *limit || now < known.retry_at) return false;
+  known.retry_at = now + kRemovalRetry;
+  return true;
+}
+
+void TemporarySnapshots::sweep() {
+  const auto catalog = backend_.catalog();
+  std::set<std::string> seen;
+  for (const model::DeviceClass& device_class : catalog->device_classes) {
+    const auto view = backend_.read_model().view(device_class.volume_group);
+    if (!view) continue;
+    for (const model::LogicalVolume& lv : view->group->logical_volumes) {
+      const auto backup_id = model::backup_of(lv.tags);
+      if (!backup_id || !model::is_volume_of(lv, device_class) || view->hidden->contains(lv.name))
+        continue;
+      // Several classes can share a volume group, and differ in their erasure.
+      const auto* const own = catalog->find_device_class(
+          model::creation_of(lv.tags).value_or(model::CreationRecord{}).device_class);
+      const bool has_own = own != nullptr && own->volume_group == device_class.volume_group &&
+                           model::is_volume_of(lv, *own);
+      if (seen.insert(lv.id).second && is_due(*view->group, lv, std::string{*backup_id}))
+        remove_snapshot(backend_, has_own ? *own : device_class, lv);
+    }
+  }
+  const std::lock_guard lock{mutex_};
+  std::erase_if(snapshots_, [&seen](const auto& known) { return !seen.contains(known.first); });
+}
+
+}  // namespace lvmd::transfers

@@ -1,0 +1,30 @@
+"""Scheduled backups of a thick claim. The ids in brackets are rules of docs/internals/csi.md and
+docs/internals/reconciler.md (R-)."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+
+from tests.e2e.online_snapshots import CLASS
+from tools.testbed import paths
+from tools.testbed.cluster.installation import AT_ONCE
+
+from .recovery_case import RecoveryCase
+
+
+class Backups(RecoveryCase):
+    def test_a_schedule_backs_up_a_thick_claim(self) -> None:
+        """[C-SCHED-1, R-ONLINE-17]"""
+        claim = self.make_claim(AT_ONCE, "8Mi")
+        self.wait_until_bound(claim)
+        self.kubectl("label", "pvc", claim.name, "backup=nightly")
+        self.addCleanup(self.kubectl, "delete", "volumesnapshots", "--all", "--timeout=150s")
+        schedule = {"name": "nightly", "selector": "backup=nightly", "snapshotClass": CLASS,
+                    "keep": {"last": 1}, "maxAge": "26h"}
+        subprocess.run([paths.INSTALL_TREE / "usr/bin/csi-controller",
+                        f"--kubeconfig={self.fixture.plane.kubeconfig}",
+                        f"--run-backup-schedule={json.dumps(schedule)}"], check=True)
+        self.assertTrue(self.get("volumesnapshot", f"{claim.name}-nightly-1")["status"]["readyToUse"])
+        self.assertEqual(len(self.backups(claim.name)), 1)
+        self.wait_for_volumes({claim.handle(): "8.00m"})

@@ -1,0 +1,41 @@
+#include <chrono>
+
+#include "lvmd/model/tags.hpp"
+#include "lvmd/transfers/service/temporary_snapshots.hpp"
+#include "tests/catch_runner/catch.hpp"
+#include "tests/unit/volumes/worker/sample_group.hpp"
+
+TEST_CASE("lvmd removes only the snapshots that no backup needs [P-SNAP-18]", "[transfers]") {
+  namespace sample = lvmd::volumes::worker::test;
+  using lvmd::model::LvRole;
+  using std::chrono::seconds;
+  auto group = sample::sample_group();
+  auto lv = sample::volume("snap", LvRole::kCowSnapshot, 4);
+  lv.origin = "plain";
+  lv.writable = false;
+  lv.attr = "sri-a-s---";
+  lv.tags = {lvmd::model::backup_tag("b1")};
+  std::optional<lvmd::v1::Transfer> backup;
+  const auto limit = [&] { return lvmd::transfers::idle_limit(group, lv, backup); };
+  CHECK(limit() == seconds{30});
+  SECTION("an administrator's snapshot stays") {
+    lv.tags.clear();
+    CHECK_FALSE(limit());
+  }
+  SECTION("a missing disk postpones the removal, unless the snapshot blocks its origin") {
+    group.physical_volumes.back().missing = true;
+    CHECK_FALSE(limit());
+    lv.disk_access = lvmd::model::DiskAccess::kMissing;
+    CHECK(limit() == seconds{30});
+  }
+  SECTION("an owner has time to retry") {
+    lv.tags.push_back(lvmd::model::owner_tag("cluster"));
+    backup.emplace().set_phase(lvmd::v1::PHASE_FAILED);
+    backup->mutable_error()->set_transient(true);
+    CHECK(limit() == seconds{600});
+    backup->mutable_error()->set_transient(false);
+    CHECK(limit() == seconds{2});
+    lv.role = LvRole::kThin;
+    CHECK_FALSE(limit());
+  }
+}
