@@ -4,8 +4,6 @@ docs/internals/reconciler.md (R-), and goals of docs/internals/goals.md (E-)."""
 
 from __future__ import annotations
 
-import os
-import signal
 from typing import Any
 
 from tests.e2e.online_snapshots import COMPONENT
@@ -154,14 +152,6 @@ class OtherNode(TwoNodesCase):
         self.wait_for_pod(restored.name)
         self.assert_has(restored.name, sums)
         self.assert_is_on(restored, self.first)
-
-    def pause_store(self) -> None:
-        """Until `resume_store`, the store accepts connections and answers nothing."""
-        self.addCleanup(self.resume_store)
-        os.kill(self.fixture.store.pid, signal.SIGSTOP)
-
-    def resume_store(self) -> None:
-        os.kill(self.fixture.store.pid, signal.SIGCONT)
 
     def restore_of(self, claim: Claim) -> dict[str, Any]:
         return claim.logical_volume()["status"]["snapshot"]

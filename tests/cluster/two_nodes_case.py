@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+import signal
+
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.cluster_node import ClusterNode
@@ -42,6 +45,14 @@ class TwoNodesCase(ClaimCase):
 
     def uncordon(self, node: ClusterNode) -> None:
         self.fixture.plane.kubectl("uncordon", node.name)
+
+    def pause_store(self) -> None:
+        """Until `resume_store`, the store accepts connections and answers nothing."""
+        self.addCleanup(self.resume_store)
+        os.kill(self.fixture.store.pid, signal.SIGSTOP)
+
+    def resume_store(self) -> None:
+        os.kill(self.fixture.store.pid, signal.SIGCONT)
 
     def start(self, claim: Claim, script: str = "sleep infinity") -> str:
         """A pod for the claim, with its name, on any node. Returns its UID at once."""
