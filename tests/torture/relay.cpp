@@ -32,11 +32,13 @@ std::unique_ptr<protobuf::Message> new_message(const protobuf::Descriptor* type)
 
 nlohmann::json call_method(const std::shared_ptr<grpc::Channel>& channel,
                            const protobuf::MethodDescriptor& method,
-                           const protobuf::Message& request) {
+                           const protobuf::Message& request, const nlohmann::json& metadata) {
   grpc::TemplatedGenericStub<protobuf::Message, protobuf::Message> stub{channel};
   grpc::CompletionQueue queue;
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kRelayDeadline);
+  for (const auto& [key, value] : metadata.items())
+    context.AddMetadata(key, value.get<std::string>());
   const std::string path = "/" + method.service()->full_name() + "/" + method.name();
   const auto call = stub.PrepareUnaryCall(&context, path, request, &queue);
   const auto response = new_message(method.output_type());
@@ -79,7 +81,7 @@ bool relay(std::istream& calls, std::ostream& answers) {
     }
     const std::string socket = call.at("socket");
     if (!channels.contains(socket)) channels[socket] = connect(socket);
-    const auto answer = call_method(channels[socket], *method, *request);
+    const auto answer = call_method(channels[socket], *method, *request, call.at("metadata"));
     // Idle channels would keep reconnecting while lvmd is away.
     if (answer.at("code") == "UNAVAILABLE") channels.clear();
     answers << answer.dump() << '\n' << std::flush;

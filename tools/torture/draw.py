@@ -15,7 +15,7 @@ Pair = tuple[str, str]
 
 _POOL_CANDIDATES, _TENANT_CANDIDATES = 24, 40
 _TENANTS, _STEPS, _FURTHER_STEPS, _MORE_FILLINGS = 3, 3, 6, 4
-_WEIGHTS = {"restage": 2, "expand": 2, "replace": 1, "snapshot": 3, "clone": 3}
+_WEIGHTS = {"restage": 2, "expand": 2, "replace": 1, "snapshot": 3, "clone": 3, "revert": 3}
 _LIMITS = ("wbps=1048576", "wiops=100", "rbps=8388608,wbps=4194304,riops=1000,wiops=400")
 # A thick tenant and a restored volume need less than this.
 _THICK_BYTES = 1536 * MIB
@@ -56,9 +56,9 @@ def pairs(combination: Combination) -> set[Pair]:
     found = set()
     for tenant in combination.tenants:
         for step in (Step("restage"), *tenant.steps):
-            removes = ("remove",) if step.kind in THIN_ONLY else ()
+            removes = ("remove",) if step.kind in (*THIN_ONLY, "backup") else ()
             for operation in ("create", *STEPS[step.kind], *removes):
-                thin = tenant.thin and not (operation == "restore" and step.to_thick)
+                thin = not step.to_thick if operation == "restore" else tenant.thin
                 found |= {(feature, operation) for feature in combination.features(tenant, thin)}
                 if (thin and step.filling and step.filling.operation == operation
                         and combination.pool != "growing"):
@@ -74,7 +74,7 @@ def _completed(combination: Combination, reached: Set[Pair], chance: random.Rand
              and combination.pool != "growing"][-_MORE_FILLINGS:]
     for step in steps:
         combination = _with(combination, step, reached)
-    for kind in ("backup", "snapshot", "clone", "expand", "replace"):
+    for kind in ("backup", "revert", "snapshot", "clone", "expand", "replace"):
         for _ in combination.tenants:
             combination = _with(combination, Step(kind, burst=True), reached)
     if not combination.erasing_group:
@@ -99,8 +99,10 @@ def _tenant(chance: random.Random, number: int, beside: Combination) -> Profile:
     thin = index != 1 or beside.erasing_group or chance.random() < 0.6
     weights = {kind: weight for kind, weight in _WEIGHTS.items() if thin or kind not in THIN_ONLY}
     kinds = chance.choices(list(weights), list(weights.values()), k=_STEPS + _FURTHER_STEPS)
-    # Only one tenant draws a backup, which takes as long as many other steps.
-    if index == 0:
+    # Only one thin tenant draws a backup, which takes as long as many other steps.
+    if not thin:
+        kinds[_STEPS] = "backup"
+    elif index == 0:
         kinds[chance.choice((0, _STEPS))] = "backup"
     filled = (chance.randrange(_STEPS), _STEPS + chance.randrange(_FURTHER_STEPS))
     steps = [Step(kind, burst=chance.random() < 0.7 or at in filled, move=chance.random() < 0.2,

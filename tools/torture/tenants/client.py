@@ -6,6 +6,7 @@ import json
 import queue
 import subprocess
 from collections.abc import Callable
+from datetime import datetime, timezone
 from typing import Any
 
 from .combination import GROUP, device_class
@@ -27,7 +28,8 @@ class NoSpace(Exception):
 
 
 class Relay:
-    """Makes calls through processes of `torture-client relay`. Thread-safe."""
+    """Makes calls through processes of `torture-client relay`. The field `metadata` of a request
+    is gRPC metadata, and a function gives the value of its field. Thread-safe."""
 
     def __init__(self) -> None:
         self._idle: queue.SimpleQueue[subprocess.Popen[str]] = queue.SimpleQueue()
@@ -39,8 +41,10 @@ class Relay:
             process = subprocess.Popen(["/usr/lib/lvmd/tests/torture-client", "relay"], text=True,
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         socket = _CSI_SOCKET if method.startswith("csi.") else _SOCKET
-        print(json.dumps({"socket": socket, "method": method, "request": request}),
-              file=process.stdin, flush=True)
+        fields = {name: value() if callable(value) else value for name, value in request.items()}
+        metadata = fields.pop("metadata", {})
+        print(json.dumps({"socket": socket, "method": method, "request": fields,
+                          "metadata": metadata}), file=process.stdin, flush=True)
         answer = json.loads(process.stdout.readline())
         self._idle.put(process)
         return answer
@@ -101,16 +105,23 @@ class Client:
                   size_bytes=size, encrypted=encrypted,
                   needs_space_since=self.clock.now() if thin else None)
 
-    def copy(self, source: str, name: str, access: str, since: float, **options: Any) -> None:
+    def copy(self, source: str, name: str, access: str, since: float | None, thin: bool = True,
+             **options: Any) -> None:
         """Takes a snapshot of a source that has been in use from `since` on."""
         try:
             self.call("proto.LVService.CreateLVSnapshot", name=name, source_volume=source,
-                      device_class=device_class(True), access_type=access,
+                      device_class=device_class(thin), access_type=access,
                       needs_space_since=since, **options)
         except NoSpace as refusal:
             if name in self.volumes(name):
                 raise Violation("leaked", f"{name} exists, although {refusal}") from None
             raise
+
+    def revert(self, name: str, snapshot: str) -> None:
+        """lvmd attempts a request only once, so each repetition is a new one."""
+        self.call("lvmd.v1.VolumeService.RevertVolume", name=name, snapshot=snapshot,
+                  device_class=device_class(True), needs_space_since=self.clock.now(),
+                  request_time=lambda: datetime.now(timezone.utc).isoformat())
 
     def remove(self, name: str, thin: bool) -> None:
         self.call("proto.LVService.RemoveLV", name=name, device_class=device_class(thin),

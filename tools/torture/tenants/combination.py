@@ -21,11 +21,12 @@ FEATURES = ("thick", "thin", *(f"{pool} pool" for pool in POOLS), NEARLY_FULL, E
             *(f"erase: {erase}" for erase in ERASURES), "plain", "encrypted", "unlimited",
             "limited", *FORMATS, *WRITERS)
 OPERATIONS = ("create", "stage", "unstage", "expand", "snapshot", "clone", "backup", "restore",
-              "remove")
+              "revert", "remove")
 STEPS = {"restage": ("unstage", "stage"), "expand": ("expand",), "replace": ("remove", "create"),
-         "snapshot": ("snapshot",), "clone": ("clone",), "backup": ("backup", "restore")}
+         "snapshot": ("snapshot",), "clone": ("clone",), "backup": ("backup", "restore"),
+         "revert": ("revert",)}
 """The kinds of steps, with the operations that each one is about."""
-THIN_ONLY = ("snapshot", "clone", "backup")
+THIN_ONLY = ("snapshot", "clone", "revert")
 PAIRS = frozenset((feature, operation) for feature in FEATURES for operation in OPERATIONS
                   if feature != "thick" or operation not in THIN_ONLY)
 

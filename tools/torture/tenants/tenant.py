@@ -133,12 +133,12 @@ class Tenant:
 
     def _backup(self) -> None:
         with self._neighbour.room():
-            snapshot, expected = self._copy("snapshot", "ro")
+            snapshot, expected = self._copy("snapshot", "ro", for_backup=True)
         repository = {"repository": {"location": f"{self._directory}/{self._profile.name}.restic"},
                       "credentials": {"password": "password of the repository"}}
         with self._operation("backup", snapshot):
             self._client.transfer("StartBackup", id=snapshot.name, name=snapshot.name,
-                                  device_class=device_class(True), **repository)
+                                  device_class=device_class(snapshot.thin), **repository)
         self._remove(snapshot)
         restored = self._new(not self._step.to_thick)
 
@@ -152,6 +152,22 @@ class Tenant:
         with self._neighbour.room():
             self._with_room(restore)
         self._use(restored, expected, f"the restored backup of {snapshot.name}")
+
+    def _revert(self) -> None:
+        with self._neighbour.room():
+            snapshot, expected = self._copy("snapshot", "ro")
+        # The check must be able to tell the two contents apart.
+        self._await_writer(expected.begun + 2)
+        self._unstage()
+        # After an interruption, the volume may have either content.
+        self._unstaged = 0
+        self.state.save(synced=min(self.state.synced, expected.required))
+        with self._operation("revert", self._volume):
+            self._client.revert(self._volume.name, snapshot.name)
+        self._begun = expected.begun
+        self.state.save(synced=expected.required)
+        self._with_room(self._restage)
+        self._remove(snapshot)
 
     # Their parts.
 
@@ -226,11 +242,15 @@ class Tenant:
             stores.sync(self._volume.path)
         self.state.save(synced=required)
 
-    def _copy(self, operation: str, access: str) -> tuple[Volume, Expected]:
-        copy, writer, promised = self._new(True), self._writer, []
+    def _copy(self, operation: str, access: str,
+              for_backup: bool = False) -> tuple[Volume, Expected]:
+        copy, writer, promised = self._new(self._volume.thin), self._writer, []
+        metadata = {"lvmd-backup": copy.name, "lvmd-owner": "tenant"} if for_backup else {}
         with self._operation(operation, self._volume):
             # Any of the attempts can be the one that makes the copy.
-            self._client.copy(self._volume.name, copy.name, access, self._volume.staged,
+            self._client.copy(self._volume.name, copy.name, access,
+                              self._volume.staged if copy.thin else None, copy.thin,
+                              metadata=metadata,
                               before_attempt=lambda: promised.append(writer.promised()))
             return copy, Expected(self.state.data_set, min(promised), writer.begun)
 
@@ -262,7 +282,9 @@ class Tenant:
             volume.remove()
 
     def _sweep(self) -> None:
-        for name, thin in self._client.volumes(f"{self._profile.name}-").items():
+        volumes = self._client.volumes(f"{self._profile.name}-")
+        # A thick snapshot goes before its source, which is older.
+        for name, thin in sorted(volumes.items(), key=lambda one: -int(one[0].rpartition("-")[2])):
             if name != self.state.volume:
                 Volume(self._client, self._profile, name, thin).remove()
 
