@@ -32,7 +32,7 @@ device-classes:
     volume-group: vg0
     type: thin
     spare-gb: 0
-    thin-pool: {{name: pool0, overprovision-ratio: 100.0}}
+    thin-pool: {{name: pool0, overprovision-ratio: 1000.0}}
 """
 # When the unit is idle, a line for each of its processes: PSS and private dirty memory in kB.
 _MEMORY = """

@@ -12,7 +12,7 @@ from tools.testbed.grpc_call import CallError
 from tools.testbed.progress import Progress
 from tools.testbed.vm import CommandFailed, Machine
 
-from . import fixture, transfer_report
+from . import fixture, transfer_report, transfer_volumes
 from .bench_vm import bench_vm
 from .options import Options
 from .report import table
@@ -47,6 +47,7 @@ def _measure(machine: Machine, options: Options, progress: Progress) -> Iterator
         for kind, files in ((transfer_report.MANY, options.megabytes * 10),
                             (transfer_report.ONE, 1)):
             yield {kind: _of_kind(there, size, files, options.turns, progress)}
+        yield from transfer_volumes.measure(there, options.turns, progress)
         yield {transfer_report.MEMORY: transfer_report.memory(
             before, fixture.memory(machine, fixture.OURS_TRANSFERRING))}
 

@@ -12,7 +12,7 @@ from tools.testbed.vm import Machine
 from .samples import BenchError
 
 _SLOW_SECONDS = 3600
-_PASSWORD = "the bench's password"
+PASSWORD = "the bench's password"
 _REPOSITORIES = "/var/lib/lvmd/repositories"
 _VOLUME_BYTES = 2 << 30
 # fixture.py configures lvmd for vg0.
@@ -90,7 +90,7 @@ class TransferFixture:
 
 
 def _plain(repository: str) -> str:
-    return (f"RESTIC_PASSWORD={shlex.quote(_PASSWORD)} RESTIC_CACHE_DIR=/run/bench/cache "
+    return (f"RESTIC_PASSWORD={shlex.quote(PASSWORD)} RESTIC_CACHE_DIR=/run/bench/cache "
             f"restic --json -r {repository}")
 
 
@@ -103,9 +103,12 @@ class PlainRestic:
 
     def backup(self, snapshot: str) -> float:
         self._fixture.shell(f"mount -o ro,noload /dev/vg0/{snapshot} /run/bench/plain")
-        took = self._fixture.seconds(f"{_plain(self.repository)} backup /run/bench/plain")
+        took = self.backup_directory("/run/bench/plain")
         self._fixture.shell("umount /run/bench/plain")
         return took
+
+    def backup_directory(self, path: str) -> float:
+        return self._fixture.seconds(f"{_plain(self.repository)} backup {path}")
 
     def restore(self) -> float:
         self._fixture.make_blank("blank")
@@ -154,7 +157,7 @@ class Transfers:
         name = {"operation": operation, "id": identity}
         request = {"id": identity, "device_class": "thin", **more,
                    "repository": {"location": self.repository},
-                   "credentials": {"password": _PASSWORD}}
+                   "credentials": {"password": PASSWORD}}
         service = "unix:///run/topolvm/lvmd.sock lvmd.v1.TransferService"
         took = self._fixture.seconds(
             f"bash -c {shlex.quote(_calls(service, method, request, name))}")

@@ -20,8 +20,11 @@ def name(size: int, files: int) -> str:
 # Keys of transfer.json, whatever the size, and the names of the trees whose transfers have targets.
 MANY, ONE = name(1_000_000_000, 10_000), name(1_000_000_000, 1)
 MEMORY = "lvmd's memory beside transfers"
+SPARSE_BACKUP, SPARSE_RESTORE = "thin, 200 MiB of blocks, backup", "thin, 200 MiB of blocks, restore"
+THICK_BACKUP, WRITER = "thick, 200 MiB of files, backup", "thick, 2,000 first writes of 8 KiB"
+RATIOS = (SPARSE_BACKUP, SPARSE_RESTORE, THICK_BACKUP, WRITER)
 FIGURES = (f"{MANY}, backup", f"{MANY}, restore", f"{MANY}, second backup", f"{ONE}, backup",
-           f"{ONE}, restore", f"{ONE}, second backup", MEMORY)
+           f"{ONE}, restore", f"{ONE}, second backup", *RATIOS, MEMORY)
 KINDS = (MANY, ONE)
 BACKUP, RESTORE, AGAIN = "backup", "restore", "second backup"
 STEPS = (BACKUP, RESTORE, AGAIN)
@@ -60,6 +63,11 @@ def rows(stored: Mapping[str, Any]) -> list[list[str]]:
         if kind in stored:
             named = name(stored[kind]["bytes"], stored[kind]["files"])
             told += [[f"{named}, {step}", _told(stored[kind], step)] for step in STEPS]
+    for figure in RATIOS:
+        if figure in stored:
+            times = ", ".join(f"{what}: {median(seconds):.1f} s"
+                              for what, seconds in stored[figure]["seconds"].items())
+            told.append([figure, f"{times}; ratio {stored[figure]['ratio']:.2f}"])
     if MEMORY in stored:
         told.append([MEMORY, _told_memory(stored[MEMORY])])
     return told
