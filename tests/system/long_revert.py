@@ -83,7 +83,7 @@ def test_size_limits_and_snapshots_stay(host: DiskHost, fs_type: str, encrypted:
         assert host.shell(f"head -1 {claim.data}") == text
         assert "wiops=900" in claim.limits()
     after = host.json(f"describe {claim.name}")
-    for field in ("sizeBytes", "origin", "content", "encrypted", "ioLimits", "class"):
+    for field in ("sizeBytes", "origin", "content", "encrypted", "ioLimits", "deviceClass"):
         assert after[field] == before[field], field
     if not claim.block:
         assert int(host.shell(f"findmnt -bno SIZE {claim.target}")) > 310 * MIB
