@@ -77,11 +77,18 @@ std::string LvmCommand::settings() const {
   if (frees_leaked_chunks_)
     settings += R"(global{thin_check_options=["-q","--clear-needs-check-flag"]})";
   if (is_partial_) settings += R"(activation{activation_mode="partial"})";
+  if (pool_threshold_)
+    settings += fmt::format("activation{{thin_pool_autoextend_threshold={}}}", *pool_threshold_);
   return settings + device_settings_;
 }
 
 LvmCommand& LvmCommand::in_partial_mode() {
   is_partial_ = true;
+  return *this;
+}
+
+LvmCommand& LvmCommand::with_pool_threshold(int percent) {
+  pool_threshold_ = percent;
   return *this;
 }
 

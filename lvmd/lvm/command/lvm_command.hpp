@@ -58,6 +58,10 @@ class LvmCommand {
   // Lets LVM load tables in which the extents of missing PVs fail all I/O.
   LvmCommand& in_partial_mode();
 
+  // Overrides thin_pool_autoextend_threshold. LVM creates nothing in a pool that is fuller than
+  // that, and derives the low water mark of the pool's table from it.
+  LvmCommand& with_pool_threshold(int percent);
+
   // Leaves dmeventd's monitoring as it is. Only LvmProgram can do that for a single command.
   LvmCommand& without_dmeventd();
   [[nodiscard]] bool contacts_dmeventd() const { return contacts_dmeventd_; }
@@ -105,6 +109,7 @@ class LvmCommand {
   bool contacts_dmeventd_ = true;
   bool frees_leaked_chunks_ = false;
   bool is_partial_ = false;
+  std::optional<int> pool_threshold_;
   bool is_flushed_by_caller_ = false;
   // The index of the first option that wiped_by_caller() added.
   std::optional<std::size_t> wipe_options_;

@@ -92,18 +92,26 @@ std::vector<std::string> tags_after(const model::LogicalVolume& lv,
 // Builds the inactive replacement.
 void add_copy(Plan& plan, const model::VolumeGroup& group, const model::LogicalVolume& lv,
               const model::LogicalVolume& snapshot, std::span<const std::string> tags) {
-  // LVM creates nothing in a pool that reports that it is full, although a revert allocates no data
-  // and may free some. A new table clears that report until the next write fails.
-  if (const model::LogicalVolume& pool = *group.find(lv.pool); model::is_out_of_data_space(pool)) {
-    const std::string path = fmt::format("{}/{}", group.name, pool.name);
-    plan.commands.push_back(activate_command(path, pool));
-    plan.commands.push_back(refresh_command(path, pool).flushed_by_caller());
-  }
   const std::string name = model::replacement_name(group.seqno);
   lvm::LvmCommand copy{"lvcreate"};
   copy.flag("-y").flag("-s").option("-k", "n").option("-a", "n").option("-p", "rw");
   copy.option("-n", name).operand(fmt::format("{}/{}", group.name, snapshot.name));
-  plan.commands.push_back(copy.flushed_by_caller());
+  copy.flushed_by_caller();
+  // LVM creates nothing in a pool that reports that it is full, although a revert allocates no data
+  // and may free some. A new table clears that report until the next write fails. LVM loads only a
+  // table that differs, so the first refresh has an unusual threshold, and the last one restores
+  // it.
+  if (const model::LogicalVolume& pool = *group.find(lv.pool); model::is_out_of_data_space(pool)) {
+    constexpr int kUnusualPercent = 53;
+    const std::string path = fmt::format("{}/{}", group.name, pool.name);
+    const lvm::LvmCommand refresh = refresh_command(path, pool).flushed_by_caller();
+    plan.commands.push_back(activate_command(path, pool));
+    plan.commands.push_back(lvm::LvmCommand{refresh}.with_pool_threshold(kUnusualPercent));
+    plan.commands.push_back(copy.with_pool_threshold(100));
+    plan.commands.push_back(refresh);
+  } else {
+    plan.commands.push_back(copy);
+  }
   if (snapshot.size < lv.size)
     plan.commands.push_back(resize_command(
         group.name, name, {lv.size.value / group.extent_size.value}, /*udev_sync=*/true));
