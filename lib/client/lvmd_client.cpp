@@ -115,7 +115,7 @@ Inventory to_inventory(const v1::ListVolumesResponse& all) {
 }
 
 template <typename Response>
-Result<Response> needing(std::string_view feature, Result<Response> called) {
+Result<Response> needing(std::string_view feature, const Result<Response>& called) {
   if (called || called.error().code != Code::kUnimplemented) return called;
   return fail(Code::kFailedPrecondition, "the lvmd of this node does not support {}: upgrade it",
               feature);
@@ -185,7 +185,7 @@ class LvmdClient final : public VolumeService {
   Result<Quantity> create(const NewVolume& wanted) override {
     auto created = create_volume(lvmd_, wanted);
     if (wanted.attributes == VolumeAttributes{}) return created;
-    return needing("encryption and mkfs options", std::move(created));
+    return needing("encryption and mkfs options", created);
   }
 
   Result<Quantity> create_snapshot(const VolumeName& volume, const std::string& source,
