@@ -12,6 +12,7 @@
 #include "lib/api/csi_lifecycle.hpp"
 #include "lib/api/quantity.hpp"
 #include "lib/api/text_limit.hpp"
+#include "lib/base/reason.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -59,7 +60,9 @@ bool is_false(const Condition* condition) {
 void add_condition(const VolumeStatus& next, std::string_view type, std::optional<Call> call,
                    std::vector<VolumeFailure>& failures) {
   const Condition* const condition = find_condition(next.conditions, type);
-  if (!is_false(condition)) return;
+  // An expansion that waits for a backup has not failed [P-SNAP-17].
+  if (!is_false(condition) || condition->reason == camel_case(lvmd::reason::kBackupUnderWay))
+    return;
   failures.push_back({.call = call, .reason = condition->reason, .message = condition->message});
 }
 

@@ -110,6 +110,13 @@ TEST_CASE("an expansion ends in Resized until the pods change [R-CSI-3]", "[reco
   CHECK(state_of(in_state("Resized", 1), used({.staged = true})) == "VolumeReady");
 }
 
+TEST_CASE("an expansion that waits for a backup is Resizing [R-CSI-4]", "[reconciler][csi]") {
+  LogicalVolume object = created();
+  object.spec.size = "2Gi";
+  object.status.conditions.push_back(make_condition(kResizedType, kFalse, "BackupUnderWay"));
+  CHECK(state_of(object) == "Resizing");
+}
+
 TEST_CASE("a failed call makes the state Failed, with the call and its reason [R-CSI-4]",
           "[reconciler][csi]") {
   LogicalVolume object = created();
