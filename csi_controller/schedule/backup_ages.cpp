@@ -26,6 +26,7 @@ void BackupAges::read(const Schedule& schedule) {
   }
   Newest::mapped_type times;
   for (const ScheduledClaim& claim : *claims) {
+    if (claim.is_being_deleted) continue;
     std::optional<std::int64_t>& time = times[claim.key()];
     for (const ScheduledSnapshot& snapshot : claim.snapshots)
       if (snapshot.is_ready && !snapshot.is_being_deleted) time = snapshot.time;

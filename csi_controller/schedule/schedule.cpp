@@ -10,6 +10,7 @@
 
 #include "lib/api/names.hpp"
 #include "lib/base/duration.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lib/base/timestamp.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/kube_api.hpp"
@@ -38,16 +39,19 @@ Status for_each_item(kube::HttpClient& http, const std::string& collection,
   return {};
 }
 
+std::int64_t creation_time(const json& metadata) {
+  return parse_time(string_member(metadata, "creationTimestamp")).value_or(UnixTime{}).seconds;
+}
+
 ScheduledSnapshot snapshot_from(const json& object) {
   const json& metadata = member(object, "metadata");
   const json& status = member(object, "status");
-  return {
-      .name = string_member(metadata, "name"),
-      .uid = string_member(metadata, "uid"),
-      .time = parse_time(string_member(metadata, "creationTimestamp")).value_or(UnixTime{}).seconds,
-      .is_ready = kube::bool_member(status, "readyToUse"),
-      .is_being_deleted = !string_member(metadata, "deletionTimestamp").empty(),
-      .error = string_member(member(status, "error"), "message")};
+  return {.name = string_member(metadata, "name"),
+          .uid = string_member(metadata, "uid"),
+          .time = creation_time(metadata),
+          .is_ready = kube::bool_member(status, "readyToUse"),
+          .is_being_deleted = !string_member(metadata, "deletionTimestamp").empty(),
+          .error = string_member(member(status, "error"), "message")};
 }
 
 }  // namespace
@@ -94,10 +98,12 @@ Result<std::vector<ScheduledClaim>> read_scheduled_claims(kube::HttpClient& http
   std::map<std::string, ScheduledClaim> claims;
   const auto add_claim = [&](const json& object) {
     const json& metadata = member(object, "metadata");
-    const ScheduledClaim claim{.namespace_name = string_member(metadata, "namespace"),
-                               .name = string_member(metadata, "name")};
+    const ScheduledClaim claim{
+        .namespace_name = string_member(metadata, "namespace"),
+        .name = string_member(metadata, "name"),
+        .time = creation_time(metadata),
+        .is_being_deleted = !string_member(metadata, "deletionTimestamp").empty()};
     if (string_member(member(object, "status"), "phase") == "Bound" &&
-        string_member(metadata, "deletionTimestamp").empty() &&
         (schedule.namespaces.empty() ||
          std::ranges::count(schedule.namespaces, claim.namespace_name) != 0))
       claims.emplace(claim.key(), claim);
@@ -106,7 +112,14 @@ Result<std::vector<ScheduledClaim>> read_scheduled_claims(kube::HttpClient& http
     const auto claim = claims.find(
         string_member(member(object, "metadata"), "namespace") + "/" +
         string_member(member(member(object, "spec"), "source"), "persistentVolumeClaimName"));
-    if (claim != claims.end()) claim->second.snapshots.push_back(snapshot_from(object));
+    if (claim == claims.end()) return;
+    ScheduledClaim& own = claim->second;
+    ScheduledSnapshot snapshot = snapshot_from(object);
+    const std::string number = snapshot.name.substr(snapshot.name.rfind('-') + 1);
+    own.last_number = std::max(own.last_number, parse_number<std::uint32_t>(number).value_or(0));
+    // The backups of a lost volume must not expire in favor of its empty successor.
+    if (!snapshot.is_ready || snapshot.time >= own.time)
+      own.snapshots.push_back(std::move(snapshot));
   };
   RETURN_IF_ERROR(
       for_each_item(http, "/api/v1/persistentvolumeclaims", schedule.selector, add_claim));

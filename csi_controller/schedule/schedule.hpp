@@ -45,8 +45,14 @@ struct ScheduledSnapshot {
 struct ScheduledClaim {
   std::string namespace_name{};
   std::string name{};
+  // In seconds since 1970. Older snapshots are those of an earlier claim with this name.
+  std::int64_t time = 0;
+  // Such a claim gets no more backups.
+  bool is_being_deleted = false;
   // Oldest first.
   std::vector<ScheduledSnapshot> snapshots{};
+  // The highest number at the end of a snapshot's name, including those of earlier claims.
+  std::uint32_t last_number = 0;
 
   [[nodiscard]] std::string key() const { return namespace_name + "/" + name; }
 };

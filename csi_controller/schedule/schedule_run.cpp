@@ -10,7 +10,6 @@
 #include <thread>
 
 #include "lib/base/log.hpp"
-#include "lib/base/parse_number.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/object_json.hpp"
@@ -43,7 +42,7 @@ class ScheduleRun {
       for (const ScheduledClaim& claim : claims) {
         if (const auto own = started.find(claim.key()); own != started.end())
           record(claim, follow(claim, own->second));
-        record(claim, prune(claim));
+        if (!claim.is_being_deleted) record(claim, prune(claim));
       }
       if (started_.empty() || std::chrono::steady_clock::now() > deadline) break;
       std::this_thread::sleep_for(kPollInterval);
@@ -99,6 +98,8 @@ class ScheduleRun {
       }
       RETURN_IF_ERROR(remove(claim, snapshot, failure));
     }
+    // A snapshot that is not ready keeps its claim from being deleted, so failed ones had to go.
+    if (claim.is_being_deleted) return {};
     if (std::ranges::count_if(claim.snapshots, [](const ScheduledSnapshot& one) {
           return one.is_being_deleted && !one.is_ready;
         }) >= kMaxUndeleted)
@@ -111,11 +112,7 @@ class ScheduleRun {
 
   // Concurrent runs choose the same name, so only one of them creates a snapshot.
   Status create(const ScheduledClaim& claim) {
-    std::uint32_t number = 0;
-    for (const ScheduledSnapshot& one : claim.snapshots)
-      number = std::max(
-          number,
-          parse_number<std::uint32_t>(one.name.substr(one.name.rfind('-') + 1)).value_or(0));
+    std::uint32_t number = claim.last_number;
     constexpr std::size_t kLongestClaim = 170;
     std::string prefix = claim.name.substr(0, kLongestClaim);
     if (prefix.ends_with('.')) prefix.pop_back();

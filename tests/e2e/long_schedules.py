@@ -216,6 +216,16 @@ class Schedules(unittest.TestCase):
         self.back_up("data-nightly-3")
         self.assertEqual(set(self.snapshots()), {"data-nightly-3", "other-nightly-1"})
 
+    def test_a_failed_backup_does_not_hold_a_deleted_claim(self) -> None:
+        """[C-SCHED-1, C-SCHED-2]"""
+        self.configure(keep={"last": 1})
+        for number in (1, 2, 3):
+            self.snapshot(f"data-nightly-{number}", ready=number != 3)
+        self.fail_backup("data-nightly-3")
+        self.call("DELETE", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims/data")
+        self.job().end()
+        self.assertEqual(set(self.snapshots()), {"data-nightly-1", "data-nightly-2"})
+
     def test_an_error_without_a_volume(self) -> None:
         """[C-SCHED-1]"""
         job = self.job(creates="data-nightly-1")
@@ -249,6 +259,17 @@ class Schedules(unittest.TestCase):
         self.configure(keep={"weekly": 1})
         self.back_up("data-nightly-12")
         self.assertEqual(set(self.snapshots()), {*others, "data-nightly-12"})
+
+    def test_a_claim_with_a_former_name(self) -> None:
+        """[C-SCHED-2]"""
+        self.configure(keep={"last": 1}, claimLabels={"backup": "again"})
+        self.snapshot("again-nightly-1", claim="again")
+        made = self.snapshots()["again-nightly-1"]["metadata"]["creationTimestamp"]
+        wait(lambda: time.time() > datetime.fromisoformat(made).timestamp() + 1)
+        self.claim("again", label="again")
+        self.back_up("again-nightly-2")
+        self.back_up("again-nightly-3")
+        self.assertEqual(set(self.snapshots()), {"again-nightly-1", "again-nightly-3"})
 
     def test_rights(self) -> None:
         """[C-SCHED-1]"""
