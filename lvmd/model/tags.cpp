@@ -211,4 +211,8 @@ std::vector<std::string> caller_tags(std::span<const std::string> tags) {
   return result;
 }
 
+std::string_view lineage_of(const LogicalVolume& lv) {
+  return find_value(lv.tags, kLineageKey).value_or(lv.id);
+}
+
 }  // namespace lvmd::model

@@ -124,6 +124,10 @@ inline constexpr std::string_view kFileSystemKey = "fs";
 [[nodiscard]] std::vector<std::string> content_tags(const ContentRecord& content);
 [[nodiscard]] ContentRecord content_of(const LogicalVolume& lv);
 
+// Returns the UUID of a volume's first LV, which identifies the volume even after a revert has
+// replaced the LV. LVM then forgets the origin of its snapshots, so they have the same lineage.
+[[nodiscard]] std::string_view lineage_of(const LogicalVolume& lv);
+
 // Convert to and from the tags of kAttributeKinds. Any value of a boolean attribute's tag counts,
 // so that the encryption of a newer lvmd is never taken for a plain volume.
 [[nodiscard]] std::vector<std::string> attribute_tags(const VolumeAttributes& attributes);

@@ -152,6 +152,24 @@ def test_a_revert_frees_a_full_pool(host: DiskHost) -> None:
     host.await_all_well()
 
 
+def test_a_pool_above_the_threshold_of_lvm(host: DiskHost) -> None:
+    """[P-REVERT-1] The group has no space, so dmeventd cannot extend the pool."""
+    table = "dmsetup table vg-small-tpool"
+    host.shell("lvcreate -qy -an -Zn -n filler -l 100%FREE vg; cp /etc/lvm/lvmlocal.conf /root; "
+               "echo 'activation { thin_pool_autoextend_threshold = 60 }' >>/etc/lvm/lvmlocal.conf")
+    try:
+        host.restart()
+        host.shell("lvchange --refresh vg/small; "
+                   "yes | dd of=/dev/vg/runaway bs=1M count=12 iflag=fullblock oflag=direct")
+        before = host.shell(table)
+        assert host.run("lvcreate -qy -s -n refused vg/runaway")[0] != 0
+        host.ctl("revert runaway runaway-1 --yes")
+        assert (mark(host, "runaway"), host.shell(table)) == ("old", before)
+    finally:
+        host.shell("cp /root/lvmlocal.conf /etc/lvm; lvremove -qfy vg/filler")
+        host.restart()
+
+
 def test_a_kill_at_any_step_leaves_the_old_content_or_the_new(host: DiskHost) -> None:
     """[P-REVERT-3]"""
     host.ctl("create killed 8Mi --class thin")
@@ -170,6 +188,8 @@ def test_a_kill_at_any_step_leaves_the_old_content_or_the_new(host: DiskHost) ->
         found.add(outcome)
         assert host.shell("blockdev --getsize64 /dev/vg/killed") == str(12 * MIB)
         assert host.devices() == devices and "e7a5ed00" not in host.shell("lvs vg")
+        # LVM sends the message of an interrupted lvremove with the pool's next change.
+        host.shell("set -e; lvmctl snapshot killed next; lvmctl remove next --yes")
         host.await_all_well()
     assert found == {(True, "snapshot"), (False, "volume")}
     assert mark(host, "killed-1") == "snapshot"

@@ -30,15 +30,9 @@ std::string reverted_tag(const RevertRequest& request) {
   return model::private_tag(model::kRevertedKey, request.request_time + "/" + request.snapshot);
 }
 
-// LVM forgets the origin of a snapshot when a revert replaces the origin, and a name can be reused.
-// So the volume and its older snapshots have the UUID of its first LV in a tag.
-std::string_view lineage_of(const model::LogicalVolume& lv) {
-  return model::find_value(lv.tags, model::kLineageKey).value_or(lv.id);
-}
-
 bool is_snapshot_of(const model::LogicalVolume& other, const model::LogicalVolume& lv) {
   return !other.writable && other.pool == lv.pool && !model::has_reserved_name(other) &&
-         (other.origin == lv.name || lineage_of(other) == lineage_of(lv));
+         (other.origin == lv.name || model::lineage_of(other) == model::lineage_of(lv));
 }
 
 Result<const model::LogicalVolume*> find_own_snapshot(const model::VolumeGroup& group,
@@ -80,13 +74,21 @@ std::vector<std::string> tags_after(const model::LogicalVolume& lv,
     content.mode = model::VolumeMode::kBlock;
   std::vector<std::string> tags = model::content_tags(content);
   tags.push_back(reverted_tag(request));
-  tags.push_back(model::private_tag(model::kLineageKey, lineage_of(lv)));
+  tags.push_back(model::private_tag(model::kLineageKey, model::lineage_of(lv)));
   for (const std::string& tag : lv.tags)
     if (const std::string_view key = model::private_key(tag);
         key != model::kModeKey && key != model::kFileSystemKey && key != model::kRevertedKey &&
         key != model::kLineageKey)
       tags.push_back(tag);
   return tags;
+}
+
+// lvm.conf(5): thin_pool_autoextend_threshold is at least 50.
+bool may_exceed_threshold(const model::LogicalVolume& pool) {
+  constexpr double kLowestThreshold = 50;
+  return model::is_out_of_data_space(pool) ||
+         (pool.usage &&
+          std::max(pool.usage->data_percent, pool.usage->metadata_percent) >= kLowestThreshold);
 }
 
 // Builds the inactive replacement.
@@ -97,16 +99,19 @@ void add_copy(Plan& plan, const model::VolumeGroup& group, const model::LogicalV
   copy.flag("-y").flag("-s").option("-k", "n").option("-a", "n").option("-p", "rw");
   copy.option("-n", name).operand(fmt::format("{}/{}", group.name, snapshot.name));
   copy.flushed_by_caller();
+  const model::LogicalVolume& pool = *group.find(lv.pool);
+  const std::string path = fmt::format("{}/{}", group.name, pool.name);
+  const lvm::LvmCommand refresh = refresh_command(path, pool).flushed_by_caller();
   // LVM creates nothing in a pool that reports that it is full, although a revert allocates no data
   // and may free some. A new table clears that report until the next write fails. LVM loads only a
-  // table that differs, so the first refresh has an unusual threshold, and the last one restores
-  // it.
-  if (const model::LogicalVolume& pool = *group.find(lv.pool); model::is_out_of_data_space(pool)) {
+  // table that differs, so this refresh has an unusual threshold.
+  if (model::is_out_of_data_space(pool)) {
     constexpr int kUnusualPercent = 53;
-    const std::string path = fmt::format("{}/{}", group.name, pool.name);
-    const lvm::LvmCommand refresh = refresh_command(path, pool).flushed_by_caller();
     plan.commands.push_back(activate_command(path, pool));
     plan.commands.push_back(lvm::LvmCommand{refresh}.with_pool_threshold(kUnusualPercent));
+  }
+  // Nor does it create anything above the threshold of lvm.conf. The refresh restores that.
+  if (may_exceed_threshold(pool)) {
     plan.commands.push_back(copy.with_pool_threshold(100));
     plan.commands.push_back(refresh);
   } else {
@@ -179,7 +184,7 @@ Result<Plan> plan_revert(const model::VolumeGroup& group, const model::ClassCata
   const std::string path = fmt::format("{}/{}", group.name, lv->name);
   plan.commands.push_back(deactivate_command(path));
   add_copy(plan, group, *lv, *snapshot, tags);
-  const std::vector lineage{model::private_tag(model::kLineageKey, lineage_of(*lv))};
+  const std::vector lineage{model::private_tag(model::kLineageKey, model::lineage_of(*lv))};
   for (const model::LogicalVolume& other : group.logical_volumes)
     if (is_snapshot_of(other, *lv) && !model::find_value(other.tags, model::kLineageKey))
       plan.commands.push_back(tags_command(group.name, other.name, lineage, {}));
