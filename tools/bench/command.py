@@ -73,7 +73,8 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         help="for reconcile: the largest number of CRs of other nodes (default: "
                         "10000)")
     parser.add_argument("--megabytes", type=_megabytes, default=1000, metavar="N",
-                        help="for transfer: the MB that are backed up and restored (default: 1000)")
+                        help="for transfer: the MB that are backed up and restored (default: 1000); "
+                        "with 0, it measures only the large thin and the thick volumes")
     parser.add_argument("--write", action="store_true",
                         help=f"with {_REPORT}: also fill the tables of docs/reference/performance.md")
     parser.add_argument("--from", type=Path, dest="directory", metavar="DIR",
@@ -146,7 +147,7 @@ def _foreign(text: str) -> int:
 
 
 def _megabytes(text: str) -> int:
-    return _between(text, "MB", _FEWEST_MEGABYTES, _MOST_MEGABYTES)
+    return 0 if text == "0" else _between(text, "MB", _FEWEST_MEGABYTES, _MOST_MEGABYTES)
 
 
 def _between(text: str, what: str, fewest: int, most: int) -> int:

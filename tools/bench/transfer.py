@@ -46,7 +46,8 @@ def _measure(machine: Machine, options: Options, progress: Progress) -> Iterator
         size = options.megabytes * 1_000_000
         for kind, files in ((transfer_report.MANY, options.megabytes * 10),
                             (transfer_report.ONE, 1)):
-            yield {kind: _of_kind(there, size, files, options.turns, progress)}
+            if size:
+                yield {kind: _of_kind(there, size, files, options.turns, progress)}
         yield from transfer_volumes.measure(there, options.turns, progress)
         yield {transfer_report.MEMORY: transfer_report.memory(
             before, fixture.memory(machine, fixture.OURS_TRANSFERRING))}
