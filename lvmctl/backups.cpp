@@ -2,11 +2,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <ctime>
 #include <map>
+#include <thread>
 
 #include "lib/api/names.hpp"
 #include "lib/base/files.hpp"
+#include "lib/base/reason.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/base/timestamp.hpp"
 #include "lvmctl/repository.hpp"
@@ -72,6 +75,18 @@ void report_backup(const Options& options, const std::string& id, std::string_vi
     print(printable(options.format == Format::kName ? id : std::string{sentence}) + "\n");
 }
 
+// LVM takes no snapshot of a thick volume while it moves the volume to another disk.
+Status take_temporary_snapshot(Daemon& daemon, const Volume& volume, const std::string& name,
+                               const std::string& backup_id) {
+  for (bool has_waited = false; !has_deferred_signal(); has_waited = true) {
+    const Status taken = copy(daemon, volume, name, "ro", 0, backup_id);
+    if (taken || taken.error().reason != reason::kVolumeGroupLocked) return taken;
+    if (!has_waited) note("waiting: " + taken.error().message);
+    std::this_thread::sleep_for(std::chrono::seconds{5});
+  }
+  return fail(Code::kCancelled, "the backup was cancelled");
+}
+
 // Creates the volume for a restore unless it exists, and returns the id of the restore.
 Result<std::string> prepare_restore(Daemon& daemon, const Options& options,
                                     const v1::Backup& backup, client::VolumeName& target) {
@@ -134,7 +149,7 @@ Status back_up(const Options& options) {
   if (needs_snapshot) {
     // udev does not read a volume that has a UUID as its name.
     source.name = new_uuid();
-    RETURN_IF_ERROR(copy(daemon, volume, source.name, "ro", 0, id));
+    RETURN_IF_ERROR(take_temporary_snapshot(daemon, volume, source.name, id));
   }
   auto request = client::make_volume_request<v1::StartBackupRequest>(source);
   request.set_id(id);
@@ -270,7 +285,7 @@ Status prune_backups(const Options& options) {
   std::vector<std::string> expired;
   std::size_t count = 0;
   for (const auto& [key, series] : scheduled_series(std::move(backups), options.schedule)) {
-    if (!only_source.empty() && key.second != only_source) continue;
+    if (!only_source.empty() && !key.second.starts_with(only_source + "/")) continue;
     count += series.size();
     std::vector<std::int64_t> times;
     for (const v1::Backup& backup : series)

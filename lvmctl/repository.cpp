@@ -76,6 +76,8 @@ std::uint64_t usable_bytes(const v1::Backup& backup) {
          (backup.encrypted() ? std::min(kLuksHeaderBytes, backup.size_bytes()) : 0);
 }
 
+bool has_deferred_signal() { return interrupted != 0; }
+
 void defer_signals() {
   struct sigaction action{};
   action.sa_handler = [](int /*signal*/) { interrupted = 1; };

@@ -15,6 +15,8 @@ namespace lvmd::ctl {
 // From this call on, SIGINT and SIGTERM cancel the running transfer instead of ending the process,
 // and SIGHUP and SIGPIPE are ignored, so that the caller can clean up. A second signal ends it.
 void defer_signals();
+// Whether such a signal has arrived.
+[[nodiscard]] bool has_deferred_signal();
 
 // Each method starts a transfer, shows its progress and waits for its end, also across a restart of
 // lvmd. It returns the reason of a failed transfer, and Cancelled after a signal. Not thread-safe.

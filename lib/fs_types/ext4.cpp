@@ -217,6 +217,7 @@ extern constexpr FsType kExt4{
     .min_mkfs_mib = 1,
     .min_pvc_mib = 32,
     .overhead_mib = 3,
+    .mkfs_inodes_option = "-N",
     .largest_sector = [](std::string_view head) -> std::uint64_t {
       const Sector superblock = sector_in(head, 2);
       const std::uint64_t magic = Field<std::uint16_t, std::endian::little>{56}.in(superblock);

@@ -71,6 +71,8 @@ struct FsType {
   std::int64_t min_expanded_mib = 0;
   // An upper bound for what a new file system takes for itself, beyond 15 % of the device.
   std::uint64_t overhead_mib = 0;
+  // The option of mkfs for the number of inodes. Empty if the file system adds them as needed.
+  std::string_view mkfs_inodes_option{};
   // Optional. Returns the largest sector, in bytes, on which the file system mounts, or 0 if `head`
   // is not its beginning.
   std::uint64_t (*largest_sector)(std::string_view head) = nullptr;

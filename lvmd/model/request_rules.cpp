@@ -25,9 +25,10 @@ Failure wrong_size(std::int64_t size, Failure failure) {
 
 Status check_snapshot_class(const DeviceClass& device_class) {
   if (device_class.is_thin()) return {};
-  // TopoLVM's message, which clients may match.
+  // The message begins like TopoLVM's, which clients may match.
   return fail(Code::kUnimplemented,
-              "device class is not thin. Thick snapshots are not implemented yet: {}",
+              "device class is not thin. Thick snapshots are not implemented yet: {}. A thick "
+              "volume can be backed up to a repository",
               device_class.name)
       .because(reason::kThickSnapshot)
       .with(key::kDeviceClass, device_class.name);

@@ -72,7 +72,10 @@ def test_an_immutable_backup_is_not_deleted(host: DiskHost) -> None:
     host.shell(f"chattr +i {REPOSITORIES}/kept/snapshots/*")
     host.refuses(f"backup delete {backup} --yes {repository('kept')}", DENIED, "has kept the backup")
     host.ctl(f"backup check {backup} {repository('kept')}")
-    host.shell(f"chattr -i {REPOSITORIES}/kept/snapshots/*")
+    host.shell(f"cd {REPOSITORIES}/kept; chattr -i snapshots/*; chattr +i data/*/*")
+    host.refuses(f"backup delete {backup} --yes {repository('kept')}", DENIED, "kept some of its data")
+    host.shell(f"chattr -i {REPOSITORIES}/kept/data/*/*")
+    backup = back_up(host, f"data {repository('kept')}")
     host.ctl(f"backup delete {backup} --yes {repository('kept')}")
     assert host.shell(f"find {REPOSITORIES}/kept/{{data,snapshots}} -type f") == ""
 
@@ -121,6 +124,50 @@ def test_reflinked_files_are_restored_at_the_recorded_size(host: DiskHost) -> No
     assert host.json("describe shared-back")["sizeBytes"] == 300 << 20
 
 
+def test_a_larger_volume_has_enough_inodes(host: DiskHost) -> None:
+    """[P-XFER-29] From 512 MiB on, mke2fs makes a quarter of the inodes for each byte."""
+    host.ctl("create many 256Mi --class thin")
+    host.ctl("mount many --format ext4")
+    host.ctl(f"restore {back_up(host, f'many {_MAIN}')} more --class thin --size 512Mi {_MAIN}")
+    host.ctl("mount more")
+    many, more = map(int, host.shell(f"stat -f -c %c {MOUNTS}/many {MOUNTS}/more").split())
+    assert more > 0.9 * many  # With more files than that, the backup has the blocks.
+
+
+def test_a_backup_takes_no_file_from_another_volume(host: DiskHost) -> None:
+    """[P-XFER-8] A clone's file gets other content, but keeps its inode and its times. So does a file
+    of the first volume, where that shows that restic does not read it again."""
+    host.ctl("create one 32Mi --class thin")
+    host.ctl("mount one --format ext4")
+    host.shell(f"echo first >{MOUNTS}/one/file; lvmctl unmount one; lvmctl clone one two")
+    tenants = repository("tenants")
+    back_up(host, f"one {tenants}")
+    for name, restored in (("two", "other"), ("one", "first")):
+        host.shell(f"set -o pipefail; debugfs -R 'bmap file 0' /dev/vg/{name} | xargs -I@ sh -c "
+                   f"'echo other | dd of=/dev/vg/{name} seek=@ conv=fsync bs=$0' "
+                   f"$(dumpe2fs -h /dev/vg/{name} | sed -n 's/^Block size: *//p')")
+        back_up(host, f"{name} {tenants}")
+        assert host.shell(f"restic -r {REPOSITORIES}/tenants -p /run/case/password --no-cache dump "
+                          "latest /volume/file") == restored
+
+
+@pytest.mark.parametrize("command", [
+    "touch -d @10000000000 odd",
+    "for _ in {1..22}; do mkdir $(printf %0200d 0) && cd 0*; done",
+    "mkfifo odd && ln odd twin",
+    "touch odd && python3 -c 'import os; os.setxattr(\"odd\", b\"user.\\xff\", b\"\")'",
+], ids=["time", "path", "link", "attribute"])
+def test_what_restic_would_change_is_copied_as_blocks(host: DiskHost, command: str) -> None:
+    """[P-XFER-29]"""
+    host.ctl("create odd 32Mi --class thin")
+    try:
+        host.ctl("mount odd --format ext4")
+        host.shell(f"cd {MOUNTS}/odd && {command}")
+        assert "Backed up the blocks" in host.ctl(f"backup odd {_MAIN}").out
+    finally:
+        host.shell("lvmctl unmount odd; lvmctl remove odd --yes")
+
+
 @pytest.mark.parametrize("content", ["xfs", "ext4", "LUKS2"])
 def test_blocks_are_not_restored_onto_larger_sectors(host: DiskHost, content: str) -> None:
     """[P-XFER-29]"""
@@ -139,7 +186,9 @@ def test_a_rest_server_that_is_append_only_and_then_full(host: DiskHost) -> None
     with RestStore(host, "/mnt/rest-server", append_only=True) as store:
         before = access(store, store.location("one"))
         trust = f"--cacert {store.environment['RESTIC_CACERT']}"
-        backup = back_up(host, f"data {trust}", before)
+        # With a twin, the deletion frees no data, and restic exits with 0.
+        host.ctl("snapshot data constant")
+        backup, _twin = (back_up(host, f"constant {trust}", before) for _ in range(2))
         host.refuses(f"backup delete {backup} --yes {trust}", DENIED, "append-only", before=before)
         host.shell(f"ls {store.folder}/one/data/*/{hashlib.sha256(b'lvmd-creation-lock-0').hexdigest()}")
     with RestStore(host, "/mnt/rest-server", largest=1):

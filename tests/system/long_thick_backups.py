@@ -150,7 +150,7 @@ def test_a_kill_at_any_step_leaves_a_working_source_and_nothing_else(host: DiskH
 
 
 def test_a_schedule_prunes_only_its_own_backups(host: DiskHost) -> None:
-    """[P-XFER-32] This runs the guide."""
+    """[P-XFER-32] This runs the guide. There is no volume `list`, but there is such a subcommand."""
     host.shell("cp /run/case/password /root/repository-password")
     by_hand = host.ctl(f"backup list {_MAIN} -o name").out.split()
     host.shell(documents.block("backup-timer"))
@@ -159,12 +159,34 @@ def test_a_schedule_prunes_only_its_own_backups(host: DiskHost) -> None:
     [first] = host.json(f"backup prune --keep-last 1 --dry-run {_MAIN}")
     assert first not in (*by_hand, second)
     assert "Keeping 2 of 2" in host.shell(f"{documents.block('backup-prune').strip()} {_MAIN} 2>&1")
-    host.shell("sed -i 's/=data/=missing data/; s/KEEP=.*/KEEP=--keep-last 2/' "
+    host.shell("sed -i 's/=data/=list data/; s/KEEP=.*/KEEP=--keep-last 2/' "
                "/etc/topolvm/backup/nightly.env")
     assert host.run("systemctl start lvmd-backup@nightly.service")[0] != 0
     *kept, _third = host.ctl(f"backup list {_MAIN} -o name").out.split()
     assert kept == [*by_hand, second]
     host.shell("systemctl disable --now lvmd-backup@nightly.timer")
+
+
+def test_a_new_volume_does_not_displace_the_backups_of_its_namesake(host: DiskHost) -> None:
+    """[P-XFER-32] A reverted volume is not new."""
+    backup = f"backup again --schedule renewed {_MAIN} -o name"
+    host.ctl("create again 4Mi --class thin")
+    host.ctl(backup)
+    host.shell("set -e; lvmctl remove again --yes; lvmctl create again 4Mi --class thin")
+    expired = host.ctl(backup).out.strip()
+    host.shell("set -e; lvmctl snapshot again again-1; lvmctl revert again again-1 --yes")
+    host.ctl(backup)
+    assert host.json(f"backup prune again --keep-last 1 --dry-run {_MAIN}") == [expired]
+
+
+def test_a_damaged_backup_does_not_count(host: DiskHost) -> None:
+    """[P-XFER-32] The second backup reuses the damaged pack of the first."""
+    backup = f"backup data --schedule checked {repository('damaged')} -o name"
+    first = host.ctl(backup).out
+    host.shell(f"dd if=/dev/zero of=$(ls -S {REPOSITORIES}/damaged/data/*/* | head -1) "
+               "bs=1k seek=100 count=1 conv=notrunc,fsync")
+    host.refuses(f"{backup} --verify", FAILED, "damaged")
+    assert host.ctl(f"backup list {repository('damaged')} -o name").out == first
 
 
 def test_lvmd_removes_the_snapshot_after_a_kill_of_lvmctl_and_after_a_power_cut(host: DiskHost) -> None:
@@ -183,6 +205,18 @@ def test_lvmd_removes_the_snapshot_after_a_kill_of_lvmctl_and_after_a_power_cut(
     assert host.checksum("data") == checksum
     assert host.shell(f"cat {MOUNTS}/data/probe") == "after"
     host.await_all_well()
+
+
+def test_a_backup_waits_for_a_move_to_another_disk(host: DiskHost) -> None:
+    """[P-SNAP-16] With an interval of 999 s, the first pvmove does not end the move."""
+    await_erasure(host)
+    host.shell(f"set -e; vgextend -q vg {DISKS[1]}; systemd-run --unit move "
+               f"pvmove -i +999 --config global/use_lvmpolld=0 -n data {DISKS[0]} {DISKS[1]}")
+    host.until("dmsetup table vg-pvmove0 | grep mirror")
+    host.shell(f"(lvmctl backup data {_MAIN}; echo exit $?) &>/root/backup &")
+    host.until("grep 'waiting: volume data is being moved' /root/backup")
+    host.shell("systemctl stop move; pvmove -i 1")
+    host.until("grep 'exit 0' /root/backup")
 
 
 def test_a_mirror_outlives_the_disk_of_its_snapshot() -> None:

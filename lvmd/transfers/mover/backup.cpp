@@ -29,29 +29,29 @@ class NoTarget : public BlockTarget {
 };
 
 TransferFailure unreadable(const Task& task, std::string_view what) {
-  return {.error = transfer_error(
-              code::kBackup, cause::kMoverFailed,
-              fmt::format("cannot read every file on volume {} ({}): check its file system",
-                          task.volume.name, what))};
+  return {.error = transfer_error(code::kBackup, cause::kMoverFailed,
+                                  fmt::format("cannot read every file on volume {}: check its file "
+                                              "system, or back up its blocks ({})",
+                                              task.volume.name, what))};
 }
 
-StepResult<Snapshot> create_file_backup(const Task& task, SnapshotTags tags) {
+StepResult<Snapshot> create_file_backup(const Task& task, SnapshotTags tags,
+                                        std::string_view parent_id) {
   auto mounted = VolumeMount::make(read_only_spec(tags.fs_type));
   if (!mounted)
     return failed(code::kVolumeMount, cause::kMoverFailed,
                   fmt::format("volume {}: {}", task.volume.name, mounted.error().message));
-  ASSIGN_OR_RETURN(const auto needed, size_for_files(task, tags.fs_type));
-  if (needed > tags.size_bytes && task.job.mode() == v1::MODE_AUTO) {
-    log::notice(
-        fmt::format("the files of volume {} may not fit into a new file system of its size: making "
-                    "a block-level backup",
-                    task.volume.name));
+  ASSIGN_OR_RETURN(const auto scan, scan_files(task, tags.fs_type));
+  if (!scan.obstacle.empty() && task.job.mode() == v1::MODE_AUTO) {
+    log::notice(fmt::format("volume {} has {}: making a block-level backup", task.volume.name,
+                            scan.obstacle));
     if (auto unmounted = mounted->unmount(); !unmounted)
       return failed(code::kVolumeMount, cause::kMoverFailed, unmounted.error().message);
     tags.mode = v1::MODE_BLOCKS;
     return create_block_backup(task, tags);
   }
-  tags.size_bytes = needed;
+  tags.size_bytes = scan.size_bytes;
+  tags.origin_id = task.job.device().origin_id();
   task.record().step("copying");
   BackupSummary summary;
   const auto lines = by_lines([&](std::string_view line) -> std::optional<TransferFailure> {
@@ -66,13 +66,14 @@ StepResult<Snapshot> create_file_backup(const Task& task, SnapshotTags tags) {
     if (!error.about_file) return std::nullopt;
     return unreadable(task, error.text);
   };
-  const auto ended = task.restic.call({.name = "backup",
-                                       .command = task.restic.commands().back_up_files(tags),
-                                       .reads_are_progress = false,
-                                       .with_capabilities = true,
-                                       .expected_exit_codes = {0, kIncomplete},
-                                       .on_output = lines,
-                                       .on_error = on_error});
+  const auto ended =
+      task.restic.call({.name = "backup",
+                        .command = task.restic.commands().back_up_files(tags, parent_id),
+                        .reads_are_progress = false,
+                        .with_capabilities = true,
+                        .expected_exit_codes = {0, kIncomplete},
+                        .on_output = lines,
+                        .on_error = on_error});
   if (ended && *ended == kIncomplete && !summary.snapshot_id.empty())
     RETURN_IF_ERROR(task.restic.forget({summary.snapshot_id}));
   RETURN_IF_ERROR(ended);
@@ -107,7 +108,7 @@ std::string_view file_backup_obstacle(const Task& task) {
   return {};
 }
 
-StepResult<Snapshot> create_snapshot(const Task& task) {
+StepResult<Snapshot> create_snapshot(const Task& task, std::string_view parent_id) {
   const std::string_view obstacle = file_backup_obstacle(task);
   if (task.job.mode() == v1::MODE_FILES && !obstacle.empty())
     return failed(
@@ -118,22 +119,42 @@ StepResult<Snapshot> create_snapshot(const Task& task) {
                             task.volume.name, obstacle));
   const bool files = obstacle.empty() && task.job.mode() != v1::MODE_BLOCKS;
   const internal::VolumeDevice& device = task.job.device();
-  const SnapshotTags tags{.backup_id = task.job.id(),
-                          .mode = files ? v1::MODE_FILES : v1::MODE_BLOCKS,
-                          .fs_type = task.contents.fs_type.value_or(device.recorded_fs_type()),
-                          .size_bytes = task.volume.size_bytes,
-                          .block_volume = device.mode() == internal::VolumeDevice::BLOCK,
-                          .encrypted = device.encrypted(),
-                          .schedule = task.job.schedule(),
-                          .source = task.job.source()};
-  ASSIGN_OR_RETURN(auto stored,
-                   files ? create_file_backup(task, tags) : create_block_backup(task, tags));
+  const SnapshotTags tags{
+      .backup_id = task.job.id(),
+      .mode = files ? v1::MODE_FILES : v1::MODE_BLOCKS,
+      .fs_type = task.contents.fs_type.value_or(device.recorded_fs_type()),
+      .size_bytes = task.volume.size_bytes,
+      .block_volume = device.mode() == internal::VolumeDevice::BLOCK,
+      .encrypted = device.encrypted(),
+      .schedule = task.job.schedule(),
+      .source = task.job.source().empty()
+                    ? ""
+                    : fmt::format("{}/{}", task.job.source(), device.origin_id())};
+  ASSIGN_OR_RETURN(auto stored, files ? create_file_backup(task, tags, parent_id)
+                                      : create_block_backup(task, tags));
   // A read that is under way when the snapshot overflows can return newer data without an error.
   if (const auto valid = check_snapshot(task.job, task.volume); !valid) {
     RETURN_IF_ERROR(task.restic.forget({stored.id}));
     return std::unexpected(valid.error());
   }
   return stored;
+}
+
+StepResult<Snapshot> find_or_create_snapshot(const Task& task) {
+  ASSIGN_OR_RETURN(const auto known,
+                   task.restic.snapshots_of(task.job.id(), task.job.device().origin_id()));
+  for (const Snapshot& snapshot : known)
+    if (parse_tags(snapshot.tags).backup_id == task.job.id()) return snapshot;
+  if (!known.empty()) {
+    // The parent may be deleted before restic reads it. restic's error then has its short id.
+    constexpr std::size_t kShortId = 8;
+    const std::string& parent_id = known.front().id;
+    auto created = create_snapshot(task, parent_id);
+    if (created ||
+        !std::string_view{created.error().error.message()}.contains(parent_id.substr(0, kShortId)))
+      return created;
+  }
+  return create_snapshot(task, {});
 }
 
 }  // namespace
@@ -166,9 +187,7 @@ StepResult<void> back_up(const Task& task) {
   ASSIGN_OR_RETURN(const auto there, task.restic.open());
   if (!there) RETURN_IF_ERROR(task.restic.create_repository());
   RETURN_IF_ERROR(task.restic.remove_stale_locks());
-  ASSIGN_OR_RETURN(const auto known, task.restic.snapshots_of(task.job.id()));
-  ASSIGN_OR_RETURN(const auto stored,
-                   known.empty() ? create_snapshot(task) : StepResult<Snapshot>{known.front()});
+  ASSIGN_OR_RETURN(const auto stored, find_or_create_snapshot(task));
 
   // A host that ignores the lock may have created the repository again, with another master key.
   if (!there && !is_local(task.job.repository().location())) {
@@ -187,7 +206,14 @@ StepResult<void> back_up(const Task& task) {
   task.transfer().set_block_volume(tags.block_volume);
   if (tags.size_bytes > task.volume.size_bytes)
     task.transfer().set_restore_size_bytes(tags.size_bytes);
-  return task.job.verify() ? verify_backup(task, stored) : StepResult<void>{};
+  if (!task.job.verify()) return {};
+  auto verified = verify_backup(task, stored);
+  // A damaged backup must not displace an intact one when its schedule is pruned [P-XFER-32].
+  if (!tags.schedule.empty() &&
+      task.transfer().verification().result() == v1::Verification::RESULT_DIFFERS &&
+      !task.restic.forget({stored.id}))
+    log::warning(fmt::format("cannot remove the damaged backup {}: delete it", task.job.id()));
+  return verified;
 }
 
 StepResult<void> verify_backup(const Task& task, const Snapshot& snapshot) {

@@ -79,10 +79,16 @@ std::optional<std::string> difference(const FileNode& node, const struct stat& f
                        node.gid);
   if (node.size && static_cast<std::uint64_t>(found.st_size) != *node.size)
     return fmt::format("size {} instead of {}", found.st_size, *node.size);
-  if (found.st_mtim.tv_sec != node.mtime_seconds || found.st_mtim.tv_nsec != node.mtime_nanoseconds)
+  if (can_restore_time(node.mtime_seconds) && (found.st_mtim.tv_sec != node.mtime_seconds ||
+                                               found.st_mtim.tv_nsec != node.mtime_nanoseconds))
     return fmt::format("modification time {}.{:09} instead of {}.{:09}", found.st_mtim.tv_sec,
                        found.st_mtim.tv_nsec, node.mtime_seconds, node.mtime_nanoseconds);
   return std::nullopt;
+}
+
+bool can_restore_time(std::int64_t seconds) {
+  constexpr std::int64_t kLimit = INT64_MAX / 1'000'000'000;
+  return seconds > -kLimit && seconds < kLimit;
 }
 
 bool had_invalid_utf8(std::string_view path) { return path.contains("\xEF\xBF\xBD"); }

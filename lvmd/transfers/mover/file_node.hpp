@@ -36,4 +36,7 @@ struct FileNode {
 // Returns true if restic replaced invalid UTF-8 in the path, so the file cannot be looked up.
 [[nodiscard]] bool had_invalid_utf8(std::string_view path);
 
+// restic sets times in nanoseconds since 1970, which cover the years 1678 to 2261.
+[[nodiscard]] bool can_restore_time(std::int64_t seconds);
+
 }  // namespace lvmd::transfers::mover

@@ -15,7 +15,7 @@ mover = static_library(
   'creation_lock.cpp',
   'credentials.cpp',
   'file_node.cpp',
-  'file_space.cpp',
+  'file_scan.cpp',
   'mover.cpp',
   'program.cpp',
   'record_writer.cpp',

@@ -101,7 +101,19 @@ StepResult<void> delete_backup(const Task& task) {
   task.record().step("deleting");
   if (!ids.empty()) RETURN_IF_ERROR(task.restic.forget(ids));
   // Without a snapshot, prune still removes data that an interrupted backup or deletion left.
-  return task.restic.run({.name = "prune", .command = task.restic.commands().prune()});
+  std::string kept;
+  const auto on_error = [&kept](const ErrorLine& error) -> std::optional<TransferFailure> {
+    if (error.text.starts_with("unable to remove")) kept = error.text;
+    return std::nullopt;
+  };
+  // restic exits with 0 if it cannot remove a pack file.
+  RETURN_IF_ERROR(task.restic.run(
+      {.name = "prune", .command = task.restic.commands().prune(), .on_error = on_error}));
+  if (kept.empty()) return {};
+  return failed(code::kDelete, cause::kAccessDenied,
+                fmt::format("the backup is deleted, but repository {} has kept some of its data: "
+                            "permit deletions there, and the next one frees it ({})",
+                            task.job.repository().location(), kept));
 }
 
 namespace {

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <ctime>
 #include <filesystem>
 #include <list>
 #include <system_error>
@@ -15,6 +16,7 @@
 #include "lib/base/log.hpp"
 #include "lib/base/split.hpp"
 #include "lib/base/this_process.hpp"
+#include "lib/base/timestamp.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/transfers/mover/creation_lock.hpp"
 #include "lvmd/transfers/record/location.hpp"
@@ -261,6 +263,11 @@ StepResult<void> Restic::remove_stale_locks() {
     // The lock was removed in the meantime.
     if (!text) continue;
     const auto lock = parse_lock(*text);
+    // restic removes such a lock without a signal.
+    constexpr std::int64_t kStaleSeconds = std::int64_t{31} * 60;
+    if (const auto time = lock ? parse_time(lock->time) : std::nullopt;
+        time && std::time(nullptr) - time->seconds > kStaleSeconds)
+      continue;
     // `unlock` checks whether a lock's process is alive by sending SIGHUP. restic ignores it, but
     // another process that reuses the pid may not.
     if (lock && lock->hostname == host_name() && is_alive(lock->pid) && !is_restic(lock->pid))
@@ -299,9 +306,11 @@ StepResult<void> Restic::forget(const std::vector<std::string>& snapshot_ids) {
   return {};
 }
 
-StepResult<std::vector<Snapshot>> Restic::snapshots_of(std::string_view backup_id) {
-  ASSIGN_OR_RETURN(const auto text,
-                   output_of({.name = "snapshots", .command = commands_.snapshots_of(backup_id)}));
+StepResult<std::vector<Snapshot>> Restic::snapshots_of(std::string_view backup_id,
+                                                       std::string_view origin_id) {
+  ASSIGN_OR_RETURN(
+      const auto text,
+      output_of({.name = "snapshots", .command = commands_.snapshots_of(backup_id, origin_id)}));
   auto snapshots = parse_snapshots(text.value_or(""));
   if (!snapshots)
     return failed(supervision_.code(), cause::kMoverFailed, snapshots.error().message);

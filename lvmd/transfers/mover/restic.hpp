@@ -67,7 +67,9 @@ class Restic {
   // Removes snapshots, but none of their data. Fails if the repository still has one [P-XFER-11].
   [[nodiscard]] StepResult<void> forget(const std::vector<std::string>& snapshot_ids);
   // Returns the restic snapshots of a backup, or of all backups for an empty id, newest first.
-  [[nodiscard]] StepResult<std::vector<Snapshot>> snapshots_of(std::string_view backup_id);
+  // With `origin_id`, also returns the backups of that volume's files.
+  [[nodiscard]] StepResult<std::vector<Snapshot>> snapshots_of(std::string_view backup_id,
+                                                               std::string_view origin_id = {});
 
  private:
   class Prepared;

@@ -49,6 +49,7 @@ constexpr std::string_view kSizeTag = "lvmd.v1.size=";
 constexpr std::string_view kAllocatedTag = "lvmd.v1.allocated=";
 constexpr std::string_view kScheduleTag = "lvmd.v1.schedule=";
 constexpr std::string_view kSourceTag = "lvmd.v1.source=";
+constexpr std::string_view kOriginTag = "lvmd.v1.origin=";
 constexpr std::string_view kEncryptedTag = "lvmd.v1.encryption=luks2";
 constexpr std::string_view kBlockVolumeTag = "lvmd.v1.volume-mode=block";
 constexpr std::string_view kFiles = "files";
@@ -70,6 +71,7 @@ std::vector<std::string> to_tags(const SnapshotTags& tags) {
     strings.push_back(fmt::format("{}{}", kAllocatedTag, tags.allocated_bytes));
   if (!tags.schedule.empty()) strings.push_back(fmt::format("{}{}", kScheduleTag, tags.schedule));
   if (!tags.source.empty()) strings.push_back(fmt::format("{}{}", kSourceTag, tags.source));
+  if (!tags.origin_id.empty()) strings.push_back(fmt::format("{}{}", kOriginTag, tags.origin_id));
   if (tags.block_volume) strings.emplace_back(kBlockVolumeTag);
   if (tags.encrypted) strings.emplace_back(kEncryptedTag);
   return strings;
@@ -88,6 +90,7 @@ SnapshotTags parse_tags(const std::vector<std::string>& strings) {
     if (string.starts_with(kFsTag)) tags.fs_type = value(kFsTag);
     if (string.starts_with(kScheduleTag)) tags.schedule = value(kScheduleTag);
     if (string.starts_with(kSourceTag)) tags.source = value(kSourceTag);
+    if (string.starts_with(kOriginTag)) tags.origin_id = value(kOriginTag);
     if (string == kBlockVolumeTag) tags.block_volume = true;
     if (string == kEncryptedTag) tags.encrypted = true;
     if (string.starts_with(kAllocatedTag))
@@ -149,9 +152,14 @@ CommandLine ResticCommands::read_lock(std::string_view id) const {
   return command({"--no-lock", "cat", "lock", std::string{id}});
 }
 
-CommandLine ResticCommands::snapshots_of(std::string_view backup_id) const {
-  return command({"--no-lock", "snapshots",
-                  "--tag=" + (backup_id.empty() ? std::string{kTag} : backup_tag(backup_id))});
+CommandLine ResticCommands::snapshots_of(std::string_view backup_id,
+                                         std::string_view origin_id) const {
+  CommandLine line =
+      command({"--no-lock", "snapshots",
+               "--tag=" + (backup_id.empty() ? std::string{kTag} : backup_tag(backup_id))});
+  if (!origin_id.empty())
+    line.arguments.push_back(fmt::format("--tag={}{}", kOriginTag, origin_id));
+  return line;
 }
 
 CommandLine ResticCommands::snapshot(std::string_view snapshot_id) const {
@@ -162,8 +170,12 @@ CommandLine ResticCommands::init() const { return command({"init"}); }
 
 CommandLine ResticCommands::unlock() const { return command({"unlock"}); }
 
-CommandLine ResticCommands::back_up_files(const SnapshotTags& tags) const {
-  std::vector<std::string> arguments{std::string{kLockTimeout}, "backup", "--host=lvmd"};
+CommandLine ResticCommands::back_up_files(const SnapshotTags& tags,
+                                          std::string_view parent_id) const {
+  // restic's own choice is the last backup of any volume, whose files can look the same.
+  std::vector<std::string> arguments{
+      std::string{kLockTimeout}, "backup", "--host=lvmd",
+      parent_id.empty() ? "--force" : fmt::format("--parent={}", parent_id)};
   for (const std::string& tag : to_tags(tags)) arguments.push_back("--tag=" + tag);
   arguments.emplace_back(kVolumePath);
   return command(std::move(arguments));

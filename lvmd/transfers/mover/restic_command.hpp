@@ -37,6 +37,8 @@ struct SnapshotTags {
   // As in the request.
   std::string schedule{};
   std::string source{};
+  // VolumeDevice.origin_id. Only a backup of files has it.
+  std::string origin_id{};
 
   friend bool operator==(const SnapshotTags&, const SnapshotTags&) = default;
 };
@@ -68,12 +70,16 @@ class ResticCommands {
   [[nodiscard]] CommandLine list_snapshots() const;
   [[nodiscard]] CommandLine list_locks_without_region() const;
   [[nodiscard]] CommandLine read_lock(std::string_view id) const;
-  [[nodiscard]] CommandLine snapshots_of(std::string_view backup_id) const;
+  [[nodiscard]] CommandLine snapshots_of(std::string_view backup_id,
+                                         std::string_view origin_id = {}) const;
   [[nodiscard]] CommandLine snapshot(std::string_view snapshot_id) const;
 
   [[nodiscard]] CommandLine init() const;
   [[nodiscard]] CommandLine unlock() const;
-  [[nodiscard]] CommandLine back_up_files(const SnapshotTags& tags) const;
+  // Skips the files whose inode, size and times are as in the snapshot `parent_id`, which must be
+  // of the same volume. Without one, reads all files [P-XFER-8].
+  [[nodiscard]] CommandLine back_up_files(const SnapshotTags& tags,
+                                          std::string_view parent_id = {}) const;
   // Backs up the stream of blocks that restic reads from standard input.
   [[nodiscard]] CommandLine back_up_blocks(const SnapshotTags& tags) const;
   // Restores to the volume, including the owner, mode and times of its root directory. Omits

@@ -122,7 +122,7 @@ constexpr auto kPhrases = std::to_array<Phrase>({
     {cause::kLocked,
      "another process has held a lock on repository {} for 5 minutes: retry when it finishes"},
     {cause::kRepositoryNotFound, "there is no repository at {}: correct repository.location"},
-    {cause::kRepositoryFull, "repository {} has no space left: free space there"},
+    {cause::kRepositoryFull, "repository {} has no space left: add space there"},
     {cause::kNoSpace, "the volume is too small for the backup: restore onto a larger one"},
     {cause::kSnapshotNotFound,
      "repository {} does not contain the snapshot: correct snapshot_id or backup_id"},

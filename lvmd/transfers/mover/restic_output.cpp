@@ -115,7 +115,8 @@ Result<RepositoryLock> parse_lock(std::string_view text) {
   const auto pid = object.find("pid");
   return RepositoryLock{
       .hostname = text_of(object, "hostname"),
-      .pid = pid != object.end() && pid->is_number_integer() ? pid->get<std::int64_t>() : 0};
+      .pid = pid != object.end() && pid->is_number_integer() ? pid->get<std::int64_t>() : 0,
+      .time = text_of(object, "time")};
 }
 
 std::vector<std::string> parse_ids(std::string_view text) {

@@ -68,6 +68,8 @@ struct Snapshot {
 struct RepositoryLock {
   std::string hostname;
   std::int64_t pid = 0;
+  // When its holder last refreshed it, in RFC 3339.
+  std::string time;
 };
 [[nodiscard]] Result<RepositoryLock> parse_lock(std::string_view text);
 

@@ -71,14 +71,21 @@ StepResult<void> erase_earlier_attempt(const Task& task, v1::Mode mode) {
   return {};
 }
 
-StepResult<void> make_file_system(const Task& task, const std::string& type) {
+StepResult<void> make_file_system(const Task& task, const SnapshotTags& tags) {
+  const std::string& type = tags.fs_type;
   const std::string device{kDevicePath};
   const std::string uuid = uuid_of_restore(task.job.id());
   const auto catalog = ipc::from_proto(task.job.settings().catalog());
   if (!catalog) return volume_failed(task, catalog.error());
-  const auto options =
+  auto options =
       catalog->mkfs_arguments(ipc::attributes_from(task.job.device().attribute_tags()), type);
   if (!options) return volume_failed(task, options.error());
+  if (const std::string_view option = fs_types::find(type)->mkfs_inodes_option;
+      !option.empty() && inodes_in(task.volume.size_bytes) < inodes_in(tags.size_bytes)) {
+    constexpr std::uint64_t kReservedInodes = 16;
+    options->emplace_back(option);
+    options->push_back(std::to_string(inodes_in(tags.size_bytes) + kReservedInodes));
+  }
   if (auto made = filesystem::make_filesystem(device, type, uuid, *options); !made)
     return volume_failed(task, made.error());
   return {};
@@ -246,7 +253,7 @@ StepResult<void> restore(const Task& task) {
     return restore_blocks(task, snapshot.id);
   }
   task.record().step("mounting");
-  RETURN_IF_ERROR(make_file_system(task, tags.fs_type));
+  RETURN_IF_ERROR(make_file_system(task, tags));
   RETURN_IF_ERROR(write_files(task, snapshot, tags.fs_type));
   return verify_files(task, snapshot, tags.fs_type);
 }

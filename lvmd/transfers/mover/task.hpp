@@ -56,10 +56,20 @@ struct Task {
 // Reads all data of a snapshot from the repository, so that restic verifies it [P-XFER-10].
 [[nodiscard]] StepResult<void> verify_backup(const Task& task, const Snapshot& snapshot);
 
-// Returns a size in bytes at which a new file system holds the files of the mounted volume, and at
-// least that of the volume. Reflinks, compression and mkfs options can make it larger [P-XFER-29].
-[[nodiscard]] StepResult<std::uint64_t> size_for_files(const Task& task,
-                                                       const std::string& fs_type);
+struct FileScan {
+  // A size at which a new file system holds the files, and at least that of the volume. Reflinks,
+  // compression and mkfs options can make it larger.
+  std::uint64_t size_bytes = 0;
+  // What restic would not restore as it is, to follow "volume X has"; "" if there is nothing.
+  std::string_view obstacle{};
+};
+
+// Returns how many files a new file system of `size` bytes holds at least. A larger one can hold
+// fewer, because mke2fs changes its ratio.
+[[nodiscard]] std::uint64_t inodes_in(std::uint64_t size);
+
+// Examines every file of the mounted volume [P-XFER-29].
+[[nodiscard]] StepResult<FileScan> scan_files(const Task& task, const std::string& fs_type);
 
 // Block-level backup and restore. The restore also verifies the data that it wrote.
 [[nodiscard]] StepResult<Snapshot> create_block_backup(const Task& task, SnapshotTags tags);

@@ -119,6 +119,8 @@ internal::VolumeDevice device_of(const model::VolumeGroup& group, const model::L
   device.set_may_hold_old_data(lv.role == model::LvRole::kPlain && !model::creation_of(lv.tags) &&
                                model::is_object_uid(lv.name));
   device.set_uuid(model::dm_device_uuid(group.id, lv.id));
+  const model::LogicalVolume* const origin = lv.writable ? nullptr : group.find(lv.origin);
+  device.set_origin_id(std::string{model::lineage_of(origin != nullptr ? *origin : lv)});
   const VolumeAttributes attributes = model::attributes_of(lv.tags);
   device.set_encrypted(attributes.is_encrypted());
   for (const std::string& tag : model::attribute_tags(attributes)) device.add_attribute_tags(tag);

@@ -125,6 +125,17 @@ TEST_CASE("the tags of a backup contain what a restore needs [P-XFER-8]", "[move
   CHECK(none.size_bytes == 0);
 }
 
+TEST_CASE("restic does not choose the parent of a backup [P-XFER-8]", "[mover]") {
+  const ResticSetting world;
+  const auto files =
+      SecretFiles::make("/repository", world.job.repository(), world.job.credentials());
+  REQUIRE(files);
+  const ResticCommands commands{world.job, *files};
+  CHECK(has(commands.back_up_files(kTags).arguments, "--force"));
+  CHECK(has(commands.back_up_files(kTags, "1").arguments, "--parent=1"));
+  CHECK(has(commands.snapshots_of("a", "uuid").arguments, "--tag=lvmd.v1.origin=uuid"));
+}
+
 TEST_CASE("a backup waits for locks, and queries take none [P-XFER-13]", "[mover]") {
   const ResticSetting world;
   const auto files =

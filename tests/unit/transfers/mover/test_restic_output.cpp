@@ -112,6 +112,7 @@ TEST_CASE("locks are parsed with host and pid", "[mover]") {
   REQUIRE(lock);
   CHECK(lock->hostname == "node1");
   CHECK(lock->pid == 4711);
+  CHECK(lock->time == "2026-01-02T03:04:05Z");
   CHECK_FALSE(parse_lock("nonsense"));
   CHECK(parse_ids(kId + "\nnonsense\n" + kOther + "\n") == std::vector<std::string>{kId, kOther});
   CHECK(parse_ids("").empty());
