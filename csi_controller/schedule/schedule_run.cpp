@@ -134,7 +134,8 @@ class ScheduleRun {
         return {};
       }
       if (created.error().code != Code::kAborted) return std::unexpected(created.error());
-      ASSIGN_OR_RETURN(const auto text, kube::body_of(http_.send({.path = path + "/" + name})));
+      ASSIGN_OR_RETURN(const auto text,
+                       kube::body_of(http_.send({.path = fmt::format("{}/{}", path, name)})));
       ASSIGN_OR_RETURN(const auto other, kube::parse_response(text));
       if (kube::map_member(kube::member(other, "metadata"), "labels")[kScheduleLabel] ==
               schedule_.name &&

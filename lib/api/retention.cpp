@@ -15,8 +15,8 @@ std::vector<std::size_t> expired_backups(std::span<const std::int64_t> times, co
   // 1970 began on a Thursday.
   constexpr std::int64_t kSinceMonday = 3 * kDay;
   struct Rule {
-    std::int64_t period;
-    std::int64_t left;
+    std::int64_t period = 0;
+    std::int64_t left = 0;
     std::optional<std::int64_t> newer{};
   };
   std::array rules{Rule{.period = kHour, .left = keep.hourly},

@@ -1,4 +1,5 @@
 #include <cstdint>
+#include <ranges>
 #include <vector>
 
 #include "lib/api/retention.hpp"
@@ -17,8 +18,8 @@ std::vector<int> kept(const std::vector<int>& hours, const lvmd::Retention& keep
   for (const int hour : hours) times.push_back(kMonday + (hour * kOneHour));
   std::vector<int> rest = hours;
   const auto expired = expired_backups(times, keep, kMonday + (1000 * kOneHour));
-  for (auto index = expired.rbegin(); index != expired.rend(); ++index)
-    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(*index));
+  for (const std::size_t index : std::views::reverse(expired))
+    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(index));
   return rest;
 }
 
