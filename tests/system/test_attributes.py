@@ -5,9 +5,8 @@ from __future__ import annotations
 
 import pytest
 
-from .csi_node import ok
 from .lvmctl_host import FAILED
-from .pool_node import PoolHost, shared  # noqa: F401 (fixture)
+from .pool_node import NO_SPACE_TIMEOUT, PoolHost, shared  # noqa: F401 (fixture)
 
 _OPTIONS = "--encrypted --mkfs-option-class labeled --write-bytes-per-second 4Ki"
 _MAPPING = "/dev/mapper/vg-a-lvmdcrypt"
@@ -55,9 +54,11 @@ def test_the_kernel_has_the_io_limit(shared: PoolHost, file: str) -> None:
 def test_the_pool_grows_for_a_snapshot_under_a_writer(shared: PoolHost, file: str) -> None:
     """At its limit, the volume would need hours for the flush, which does not fit into the pool.
     [P-SNAP-11, P-SNAP-13, P-CRYPT-5, P-IO-3, P-GROW-1]"""
-    shared.shell(f"fallocate -l 80M {file}")
+    # The kernel's timeout would measure the host. If the pool does not grow, the call never ends.
+    shared.shell(f"echo 0 >{NO_SPACE_TIMEOUT}; fallocate -l 80M {file}")
     shared.start_writer(file, 1200)
-    ok(shared.snapshot("a", "s", "growing"))
+    answer = shared.snapshot("a", "s", "growing")
+    assert answer.ok, f"{answer}\n{shared.shell('dmesg | tail -n 20; journalctl -u lvmd -n 20')}"
     shared.until(_IS_LIMITED)
     shared.ctl("limit a --write-bytes-per-second unlimited")
     shared.stop_writer()
