@@ -8,6 +8,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -42,26 +43,28 @@ std::uint32_t crc32c(std::string_view bytes) {
   return sum;
 }
 
-// A node or the superblock. The alignment permits direct IO.
+// A node or the superblock.
 struct ThinBlock {
   // What the kernel adds to the checksum of each kind.
   static constexpr std::uint32_t kNode = 121107;
   static constexpr std::uint32_t kSuperblock = 160774;
 
-  alignas(kNodeBytes) std::array<char, kNodeBytes> bytes{};
+  // The alignment permits direct IO. The address sanitizer of g++ does not keep it on the stack.
+  struct alignas(kNodeBytes) Page : std::array<char, kNodeBytes> {};
+  std::unique_ptr<Page> page = std::make_unique<Page>();
 
   [[nodiscard]] std::uint64_t operator()(std::size_t at, std::size_t size) const {
     std::uint64_t value = 0;
-    while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>(bytes[at + size]);
+    while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>((*page)[at + size]);
     return value;
   }
   [[nodiscard]] bool read(int fd, std::uint64_t block) {
-    return ::pread(fd, bytes.data(), kNodeBytes, static_cast<off_t>(block * kNodeBytes)) ==
-               std::ssize(bytes) &&
+    return ::pread(fd, page->data(), kNodeBytes, static_cast<off_t>(block * kNodeBytes)) ==
+               std::ssize(*page) &&
            (*this)(8, 8) == block;
   }
   [[nodiscard]] bool is_intact(std::uint32_t kind) const {
-    return (*this)(0, 4) == (crc32c({bytes.begin() + 4, bytes.end()}) ^ kind);
+    return (*this)(0, 4) == (crc32c({page->begin() + 4, page->end()}) ^ kind);
   }
 };
 
@@ -252,7 +255,7 @@ Status visit_thin_chunks(int fd, std::uint64_t thin_id,
     const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, thin_id);
     // The kernel reuses the nodes of a commit only after the next one. It never reuses those below
     // the root of a volume that does not change.
-    if (ThinBlock again; !again.read(fd, 0) || again.bytes != superblock.bytes) continue;
+    if (ThinBlock again; !again.read(fd, 0) || *again.page != *superblock.page) continue;
     if (!root || !chunks || superblock(kVersion, 4) > 2) break;
     const std::uint64_t length = superblock(kChunkSectors, 4) * 512;
     std::uint64_t count = 0;
