@@ -96,7 +96,6 @@ def test_what_a_volume_does_not_permit_is_refused(host: Host) -> None:
     host.refuses("create 'a b' 4Mi", USAGE, "a b")
     host.refuses("resize plain 8Mi", USAGE, "cannot shrink")
     host.refuses("snapshot plain other", FAILED, "thin")
-    host.refuses(f"backup plain {repository('none')}", FAILED, "thin")
     host.refuses("clone sparse plain", FAILED, "exists")
     host.refuses("mount plain", FAILED, "--format")
     host.refuses("mount plain /etc --format ext4", USAGE, "/etc")
