@@ -51,6 +51,7 @@ nav:
           - guides/mkfs-options.md
           - guides/schedule-backups.md
           - guides/revert.md
+          - guides/move.md
   - Operations:
       - operations/troubleshooting.md
       - operations/monitoring.md

@@ -49,6 +49,11 @@ struct ExportOptions {
   std::string storage;
 };
 
+struct MoveOptions {
+  std::string rate_limit = "100Mi";
+  bool cancels = false;
+};
+
 // The command line. A command reads only the members for which it has an argument.
 struct Options {
   std::string config_path = "/etc/topolvm/lvmd.yaml";
@@ -90,6 +95,7 @@ struct Options {
   std::string bundle;
   SetupOptions setup;
   ExportOptions exports;
+  MoveOptions moves;
 };
 
 // Connects to the socket that the options select.
@@ -115,6 +121,7 @@ struct Options {
 [[nodiscard]] Status snapshot_volume(const Options& options);
 [[nodiscard]] Status clone_volume(const Options& options);
 [[nodiscard]] Status revert_volume(const Options& options);
+[[nodiscard]] Status move_volume(const Options& options);
 [[nodiscard]] Status remove_volume(const Options& options);
 [[nodiscard]] Status mount_volume(const Options& options);
 [[nodiscard]] Status unmount_volume(const Options& options);

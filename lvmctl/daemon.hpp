@@ -53,6 +53,8 @@ class Daemon {
     return response;
   }
 
+  [[nodiscard]] client::Connection& connection() { return *connection_; }
+
   [[nodiscard]] Result<v1::NodeStatus> status(bool with_volumes);
 
   // Returns the actual size in bytes.

@@ -176,7 +176,10 @@ Exported with_options(const v1::VolumeStatus& status, const ExportOptions& optio
 
 // Returns "" if an object can take over the volume.
 std::string object_problem(const v1::VolumeStatus& status) {
-  if (is_temporary(status)) return "it is a temporary snapshot of `lvmctl backup`";
+  if (is_temporary(status)) return "it is the temporary snapshot of a backup or a move";
+  if (status.retired()) return "it is the outdated copy of a volume that has moved";
+  if (!status.sealed_by().empty())
+    return "a move has sealed it: unless the target is in use, run `lvmctl move --cancel --force`";
   if (!status.managed() ||
       !(status.owner().empty() || status.owner().starts_with(kKubeOwnerPrefix)))
     return "it belongs to the host or to a directory of manifests";
@@ -229,7 +232,8 @@ Result<std::vector<Exported>> select_for_export(const v1::NodeStatus& node,
       const bool is_of_cluster = status.owner().starts_with(kKubeOwnerPrefix) ||
                                  (status.owner().empty() && !is_temporary(status) &&
                                   (is_uuid(status.name()) || !status.claim().empty()));
-      if (named.empty() ? is_of_cluster : named.contains(group.name() + "/" + status.name()))
+      if (named.empty() ? is_of_cluster && !status.retired()
+                        : named.contains(group.name() + "/" + status.name()))
         selected.push_back(std::move(volume));
     }
   for (Exported& volume : selected) volume.source = object_names[volume.status.origin()];

@@ -20,6 +20,7 @@ std::string content_of(const v1::VolumeStatus& volume, const Usage& usage) {
 
 std::string state_of(const v1::VolumeStatus& volume, const Usage& usage) {
   if (!volume.restore().empty()) return "restoring";
+  if (!volume.sealed_by().empty()) return volume.retired() ? "moved" : "sealed";
   if (is_temporary(volume)) return "temporary";
   const v1::Condition& condition = volume.condition();
   if (condition.state() == "unusable" && condition.reason() != "VolumeInactive" &&

@@ -22,6 +22,7 @@ lvmctl = static_library(
   'listing.cpp',
   'lvm.cpp',
   'mirrors.cpp',
+  'move.cpp',
   'new_disk.cpp',
   'output.cpp',
   'placement.cpp',

@@ -112,7 +112,8 @@ Status check_is_ours(const Options& options, const Volume& volume, std::string_v
 }
 
 bool is_temporary(const v1::VolumeStatus& volume) {
-  return std::ranges::any_of(volume.tags(),
+  return !volume.snapshot_for().empty() ||
+         std::ranges::any_of(volume.tags(),
                              [](const std::string& tag) { return tag.starts_with(kTemporaryTag); });
 }
 
@@ -188,7 +189,7 @@ Status resize_volume(const Options& options) {
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
   ASSIGN_OR_RETURN(const auto volume, daemon.volume(options.volume, ""));
   RETURN_IF_ERROR(check_is_ours(options, volume, "expand"));
-  if (volume.status.read_only())
+  if (volume.status.read_only() && volume.status.sealed_by().empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} is read-only: make a larger copy with `lvmctl clone --size`",
                 volume.name());

@@ -53,6 +53,8 @@ struct VolumeDetails {
   bool is_managed = false;
   bool is_encrypted = false;
   bool is_read_only = false;
+  // A move has made the volume read-only, which `is_read_only` does not count.
+  bool is_sealed = false;
   // A restore has yet to fill the volume.
   bool is_incomplete = false;
   std::string claim{};

@@ -79,6 +79,8 @@ inline constexpr std::string_view kFileSystemDamaged = "FILE_SYSTEM_DAMAGED";
 inline constexpr std::string_view kVolumeWritable = "VOLUME_WRITABLE";
 inline constexpr std::string_view kVolumeReadOnly = "VOLUME_READ_ONLY";
 inline constexpr std::string_view kTransferNotFound = "TRANSFER_NOT_FOUND";
+// A move has made the volume read-only.
+inline constexpr std::string_view kVolumeSealed = "VOLUME_SEALED";
 // The LV to revert to is not a snapshot of the volume.
 inline constexpr std::string_view kNotOwnSnapshot = "NOT_OWN_SNAPSHOT";
 // The revert was requested too long ago, or has been attempted before.

@@ -132,6 +132,7 @@ Result<Quantity> create_volume(Connection& lvmd, const NewVolume& wanted) {
   const auto send = [&](const auto& stub, auto method, auto request) {
     request.set_lvcreate_option_class(wanted.option_class);
     request.set_size_bytes(wanted.size.value);
+    *request.mutable_tags() = {wanted.tags.begin(), wanted.tags.end()};
     return lvmd.call(
         *stub, method, request,
         {{kOwnerKey, wanted.owner}, {kRestoreKey, wanted.restore}, {kClaimKey, wanted.claim}});

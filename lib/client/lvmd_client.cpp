@@ -81,7 +81,8 @@ std::optional<VolumeDetails> details_of(const v1::OwnedVolume& volume) {
   const v1::VolumeStatus& status = volume.status();
   return VolumeDetails{.is_managed = status.managed(),
                        .is_encrypted = status.encrypted(),
-                       .is_read_only = status.read_only(),
+                       .is_read_only = status.read_only() && status.sealed_by().empty(),
+                       .is_sealed = !status.sealed_by().empty(),
                        .is_incomplete = !status.restore().empty(),
                        .claim = status.claim(),
                        .persistent_volume = status.persistent_volume()};
@@ -98,12 +99,13 @@ Inventory to_inventory(const v1::ListVolumesResponse& all) {
     if (state.is_default()) inventory.classes.emplace();
   }
   for (const v1::OwnedVolume& volume : all.volumes())
-    inventory.volumes.push_back({.device_class = volume.device_class(),
-                                 .name = volume.name(),
-                                 .path = volume.path(),
-                                 .size = Quantity{volume.size_bytes()},
-                                 .owner = volume.owner(),
-                                 .details = details_of(volume)});
+    if (volume.status().snapshot_for().empty())
+      inventory.volumes.push_back({.device_class = volume.device_class(),
+                                   .name = volume.name(),
+                                   .path = volume.path(),
+                                   .size = Quantity{volume.size_bytes()},
+                                   .owner = volume.owner(),
+                                   .details = details_of(volume)});
   for (const v1::GroupCondition& group : all.group_conditions())
     inventory.groups[group.volume_group()] = {
         .is_serving = group.serving(),

@@ -3,6 +3,7 @@ client = static_library(
   'client',
   'connection.cpp',
   'lvmd_client.cpp',
+  'move_client.cpp',
   'transfer_client.cpp',
   dependencies: client_deps,
   kwargs: module_options,

@@ -33,6 +33,7 @@ struct NewVolume {
   // "NAMESPACE/NAME", for the claim tag.
   std::string claim{};
   VolumeAttributes attributes{};
+  std::vector<std::string> tags{};
 };
 
 // A usable device class and its volume group.

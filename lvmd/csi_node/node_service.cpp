@@ -103,8 +103,10 @@ Result<std::optional<volumes::ResolvedVolume>> NodeService::find_volume(NodeCall
   if (call.job.has_unmount()) return std::nullopt;
   ASSIGN_OR_RETURN(auto volume, volumes::volume_by_handle(*backend_.catalog(),
                                                           backend_.read_model(), call.volume));
-  if (call.job.has_stage() || call.job.has_publish())
+  if (call.job.has_stage() || call.job.has_publish()) {
     RETURN_IF_ERROR(model::check_restored("volume_id", *volume.volume));
+    RETURN_IF_ERROR(model::check_not_sealed("volume_id", *volume.volume));
+  }
   if (call.job.has_stage())
     RETURN_IF_ERROR(mounts::check_passphrase(
         volume.device, "the key \"passphrase\" of the node-stage secret", call.job.passphrase()));

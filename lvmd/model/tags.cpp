@@ -204,6 +204,18 @@ Status check_restored(std::string_view field, const LogicalVolume& lv) {
       .with(key::kTransfer, *restore);
 }
 
+Status check_not_sealed(std::string_view field, const LogicalVolume& lv) {
+  const auto move = find_value(lv.tags, kSealedKey);
+  if (!move) return {};
+  return fail(Code::kFailedPrecondition, "{}: volume {} {}", field, lv.name,
+              find_value(lv.tags, kRetiredKey)
+                  ? "is the outdated copy of a volume that has moved: use the new one"
+                  : "is being moved: wait until the move is done, or cancel it")
+      .because(reason::kVolumeSealed)
+      .about(field, lv.name)
+      .with(key::kTransfer, *move);
+}
+
 std::vector<std::string> caller_tags(std::span<const std::string> tags) {
   std::vector<std::string> result;
   std::ranges::copy_if(tags, std::back_inserter(result),

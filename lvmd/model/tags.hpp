@@ -70,6 +70,16 @@ inline constexpr std::string_view kRevertKey = "revert";
 inline constexpr std::string_view kRevertedKey = "reverted";
 inline constexpr std::string_view kLineageKey = "lineage";
 
+// The keys of the mutable tags of a move [P-MOVE-1 to P-MOVE-3]. The first three have its id: on
+// the snapshot of a round, and on the source. The last has the checkpoint of the target.
+inline constexpr std::string_view kRoundKey = "round";
+inline constexpr std::string_view kSealedKey = "sealed";
+inline constexpr std::string_view kRetiredKey = "retired";
+inline constexpr std::string_view kCheckpointKey = "checkpoint";
+
+// Returns FailedPrecondition if a move has sealed the volume. `field` names it in the request.
+[[nodiscard]] Status check_not_sealed(std::string_view field, const LogicalVolume& lv);
+
 // Returns "lvmd.v1:KEY=VALUE".
 [[nodiscard]] std::string private_tag(std::string_view key, std::string_view value);
 // Returns the value of the private tag with this key.

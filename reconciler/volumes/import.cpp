@@ -28,6 +28,8 @@ std::string contradiction(const LogicalVolume& object, const ListedVolume& volum
   if (details.is_encrypted != object.spec.attributes.is_encrypted())
     return fmt::format("it is {}encrypted and spec.encryption is \"{}\"",
                        details.is_encrypted ? "" : "not ", object.spec.attributes.encryption);
+  if (details.is_sealed && !object.removal_wanted)
+    return "a move has sealed it, and its other copy may be newer";
   // TopoLVM's snapshots are writable LVs.
   if (is_snapshot(object) ? !details.is_read_only && !details.claim.empty() : details.is_read_only)
     return fmt::format("it is {} and spec.accessType is \"{}\"",

@@ -14,6 +14,7 @@ fuzz_deps = {
   'report': [report_dep],
   'kubelet_target': [paths_dep],
   'restic_output': [mover_dep],
+  'move_stream': [mover_dep],
 }
 foreach name, deps : fuzz_deps
   executable(

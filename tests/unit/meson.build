@@ -118,6 +118,7 @@ unit_sources = files(
   'transfers/mover/test_file_node.cpp',
   'transfers/mover/test_job_input.cpp',
   'transfers/mover/test_local_repository.cpp',
+  'transfers/mover/test_move_stream.cpp',
   'transfers/mover/test_program.cpp',
   'transfers/mover/test_record_writer.cpp',
   'transfers/mover/test_redact.cpp',

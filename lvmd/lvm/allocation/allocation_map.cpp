@@ -6,6 +6,8 @@
 
 namespace lvmd::allocation {
 
+constexpr std::uint64_t kChunksBetweenCalls = 4096;
+
 void append(Map& map, Range range) {
   if (range.begin >= range.end) return;
   if (!map.empty() && map.back().end == range.begin)
@@ -36,7 +38,6 @@ Map select(const Map& map, Range bounds, const Map& excluded) {
 }
 
 Result<Map> read_thin(int metadata, std::uint64_t thin_id, const std::function<bool()>& proceeds) {
-  constexpr std::uint64_t kChunksBetweenCalls = 4096;
   Map map;
   std::uint64_t count = 0;
   const auto add = [&](std::uint64_t offset, std::uint64_t length) {
@@ -46,6 +47,20 @@ Result<Map> read_thin(int metadata, std::uint64_t thin_id, const std::function<b
   };
   RETURN_IF_ERROR(metadata::visit_thin_chunks(metadata, thin_id, add));
   return map;
+}
+
+Result<Changes> read_thin_changes(int metadata, std::uint64_t base_id, std::uint64_t thin_id,
+                                  const std::function<bool()>& proceeds) {
+  Changes changes;
+  std::uint64_t count = 0;
+  const auto add = [&](std::uint64_t offset, std::uint64_t length, bool is_allocated) {
+    append(changes.changed, {.begin = offset, .end = offset + length});
+    if (!is_allocated) append(changes.holes, {.begin = offset, .end = offset + length});
+    ++count;
+    return count % kChunksBetweenCalls != 0 || proceeds();
+  };
+  RETURN_IF_ERROR(metadata::visit_thin_changes(metadata, base_id, thin_id, add));
+  return changes;
 }
 
 }  // namespace lvmd::allocation

@@ -33,4 +33,15 @@ void append(Map& map, Range range);
 [[nodiscard]] Result<Map> read_thin(int metadata, std::uint64_t thin_id,
                                     const std::function<bool()>& proceeds);
 
+// Where a volume differs from an earlier state, and which of those parts are unallocated now.
+struct Changes {
+  Map changed;
+  Map holes;
+};
+
+// Like read_thin(), for the difference between two volumes of the pool.
+[[nodiscard]] Result<Changes> read_thin_changes(int metadata, std::uint64_t base_id,
+                                                std::uint64_t thin_id,
+                                                const std::function<bool()>& proceeds);
+
 }  // namespace lvmd::allocation

@@ -58,7 +58,7 @@ struct ThinBlock {
     while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>((*page)[at + size]);
     return value;
   }
-  [[nodiscard]] bool read(int fd, std::uint64_t block) {
+  [[nodiscard]] bool read(int fd, std::uint64_t block) {  // NOLINT(*-const): it changes the page
     return ::pread(fd, page->data(), kNodeBytes, static_cast<off_t>(block * kNodeBytes)) ==
                std::ssize(*page) &&
            (*this)(8, 8) == block;
@@ -163,7 +163,25 @@ class ThinTrees {
     return known->second = all;
   }
 
- private:
+  // Returns the blocks of the leaves in the order of their keys. All have the same depth.
+  [[nodiscard]] std::optional<std::vector<std::uint64_t>> leaves(std::uint64_t root) const {
+    // The kernel uses at most 16 GiB of metadata.
+    constexpr std::size_t kMostNodes = std::size_t{1} << 22U;
+    std::vector level{root};
+    for (int depth = 0; depth < kDeepestTree; ++depth) {
+      std::vector<std::uint64_t> children;
+      for (const std::uint64_t block : level) {
+        const auto node = read(block, kWordBytes);
+        if (node && node->is_leaf && children.empty()) return level;
+        if (!node || node->is_leaf || node->entries.empty() || children.size() > kMostNodes)
+          return std::nullopt;
+        for (const auto& [key, child] : node->entries) children.push_back(child);
+      }
+      level = std::move(children);
+    }
+    return std::nullopt;
+  }
+
   [[nodiscard]] std::optional<BtreeNode> read(std::uint64_t block,
                                               std::size_t leaf_value_bytes) const {
     ThinBlock number;
@@ -182,9 +200,83 @@ class ThinTrees {
     return node;
   }
 
+ private:
   int fd_;
   const ThinPoolFacts& pool_;
   std::map<std::uint64_t, std::optional<Mappings>> summaries_;
+};
+
+struct ThinVolume {
+  std::uint64_t root = 0;
+  std::uint64_t chunks = 0;
+  std::uint64_t chunk_bytes = 0;
+};
+
+// Reads the last commit of a pool that may be in use.
+std::optional<ThinVolume> find_thin_volume(int fd, const ThinTrees& trees, std::uint64_t thin_id) {
+  // The offsets in struct thin_disk_superblock.
+  constexpr std::size_t kVersion = 40;
+  constexpr std::size_t kMappingRoot = 320;
+  constexpr std::size_t kDetailsRoot = 328;
+  constexpr std::size_t kChunkSectors = 336;
+  for (int attempt = 0; attempt < 1000; ++attempt) {
+    ThinBlock superblock;
+    if (!superblock.read(fd, 0)) break;
+    if (!superblock.is_intact(ThinBlock::kSuperblock)) continue;
+    const auto root = trees.look_up(superblock(kMappingRoot, 8), kWordBytes, thin_id);
+    const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, thin_id);
+    // The kernel reuses the nodes of a commit only after the next one. It never reuses those below
+    // the root of a volume that does not change.
+    if (ThinBlock again; !again.read(fd, 0) || *again.page != *superblock.page) continue;
+    if (!root || !chunks || superblock(kVersion, 4) > 2) break;
+    return ThinVolume{*root, *chunks, superblock(kChunkSectors, 4) * 512};
+  }
+  return std::nullopt;
+}
+
+Failure unreadable_mappings(std::uint64_t thin_id) {
+  return fail(Code::kUnavailable, "cannot read the mappings of thin device {} from its pool",
+              thin_id);
+}
+
+// Iterates over the mappings in those leaves of a volume that another volume does not have.
+class UnsharedMappings {
+ public:
+  static constexpr std::uint64_t kEnd = ~std::uint64_t{0};
+
+  UnsharedMappings(const ThinTrees& trees, std::vector<std::uint64_t> own,
+                   std::vector<std::uint64_t> other)
+      : trees_(trees), leaves_(std::move(own)) {
+    std::ranges::sort(other);
+    std::erase_if(leaves_,
+                  [&](std::uint64_t leaf) { return std::ranges::binary_search(other, leaf); });
+    advance();
+  }
+
+  void advance() {
+    while (entry_ == leaf_.entries.size() && next_leaf_ < leaves_.size() && !is_damaged) {
+      leaf_ = trees_.read(leaves_[next_leaf_++], kWordBytes).value_or(BtreeNode{});
+      is_damaged = !leaf_.is_leaf;
+      entry_ = 0;
+    }
+    const std::uint64_t previous = std::exchange(chunk, kEnd);
+    if (entry_ == leaf_.entries.size()) return;
+    chunk = leaf_.entries[entry_].first;
+    data = leaf_.entries[entry_++].second >> kTimeBits;
+    is_damaged = is_damaged || (previous != kEnd && chunk <= previous);
+  }
+
+  // The chunk of the volume, or kEnd, and the chunk of the pool that holds it.
+  std::uint64_t chunk = kEnd;
+  std::uint64_t data = 0;
+  bool is_damaged = false;
+
+ private:
+  const ThinTrees& trees_;
+  std::vector<std::uint64_t> leaves_;
+  std::size_t next_leaf_ = 0;
+  BtreeNode leaf_;
+  std::size_t entry_ = 0;
 };
 
 // Returns the root of the mappings of each volume. A commit also has a tree of details, whose
@@ -239,37 +331,42 @@ bool write_mappings(const ThinTrees& trees, std::uint64_t root, std::ostream& xm
 
 Status visit_thin_chunks(int fd, std::uint64_t thin_id,
                          const std::function<bool(std::uint64_t, std::uint64_t)>& visit) {
-  constexpr int kAttempts = 1000;
-  // The offsets in struct thin_disk_superblock.
-  constexpr std::size_t kVersion = 40;
-  constexpr std::size_t kMappingRoot = 320;
-  constexpr std::size_t kDetailsRoot = 328;
-  constexpr std::size_t kChunkSectors = 336;
   const ThinPoolFacts unused;
   const ThinTrees trees{fd, unused};
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    ThinBlock superblock;
-    if (!superblock.read(fd, 0)) break;
-    if (!superblock.is_intact(ThinBlock::kSuperblock)) continue;
-    const auto root = trees.look_up(superblock(kMappingRoot, 8), kWordBytes, thin_id);
-    const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, thin_id);
-    // The kernel reuses the nodes of a commit only after the next one. It never reuses those below
-    // the root of a volume that does not change.
-    if (ThinBlock again; !again.read(fd, 0) || *again.page != *superblock.page) continue;
-    if (!root || !chunks || superblock(kVersion, 4) > 2) break;
-    const std::uint64_t length = superblock(kChunkSectors, 4) * 512;
-    std::uint64_t count = 0;
-    std::uint64_t next = 0;
-    const bool is_intact =
-        trees.walk(*root, kWordBytes, [&](std::uint64_t chunk, std::uint64_t /*mapping*/) {
-          ++count;
-          return chunk >= std::exchange(next, chunk + 1) && visit(chunk * length, length);
-        });
-    if (is_intact && count == *chunks) return {};
-    break;
+  const auto volume = find_thin_volume(fd, trees, thin_id);
+  if (!volume) return unreadable_mappings(thin_id);
+  std::uint64_t count = 0;
+  std::uint64_t next = 0;
+  const bool is_intact =
+      trees.walk(volume->root, kWordBytes, [&](std::uint64_t chunk, std::uint64_t /*mapping*/) {
+        ++count;
+        return chunk >= std::exchange(next, chunk + 1) &&
+               visit(chunk * volume->chunk_bytes, volume->chunk_bytes);
+      });
+  return is_intact && count == volume->chunks ? Status{} : unreadable_mappings(thin_id);
+}
+
+Status visit_thin_changes(int fd, std::uint64_t base_id, std::uint64_t thin_id,
+                          const std::function<bool(std::uint64_t, std::uint64_t, bool)>& visit) {
+  const ThinPoolFacts unused;
+  const ThinTrees trees{fd, unused};
+  const auto base = find_thin_volume(fd, trees, base_id);
+  const auto volume = find_thin_volume(fd, trees, thin_id);
+  const auto old_leaves = base ? trees.leaves(base->root) : std::nullopt;
+  const auto new_leaves = volume ? trees.leaves(volume->root) : std::nullopt;
+  if (!old_leaves || !new_leaves) return unreadable_mappings(thin_id);
+  UnsharedMappings before{trees, *old_leaves, *new_leaves};
+  UnsharedMappings after{trees, *new_leaves, *old_leaves};
+  while (!before.is_damaged && !after.is_damaged) {
+    const std::uint64_t chunk = std::min(before.chunk, after.chunk);
+    if (chunk == UnsharedMappings::kEnd) return {};
+    if ((before.chunk != after.chunk || before.data != after.data) &&
+        !visit(chunk * volume->chunk_bytes, volume->chunk_bytes, after.chunk == chunk))
+      break;
+    if (before.chunk == chunk) before.advance();
+    if (after.chunk == chunk) after.advance();
   }
-  return fail(Code::kUnavailable, "cannot read the mappings of thin device {} from its pool",
-              thin_id);
+  return unreadable_mappings(thin_id);
 }
 
 Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml) {

@@ -36,4 +36,10 @@ struct ThinPoolFacts {
 [[nodiscard]] Status visit_thin_chunks(
     int fd, std::uint64_t thin_id, const std::function<bool(std::uint64_t, std::uint64_t)>& visit);
 
+// Like visit_thin_chunks(), for the chunks in which two volumes of the pool differ. The third
+// argument is false if only `base_id` has the chunk. Reads only the leaves that they do not share.
+[[nodiscard]] Status visit_thin_changes(
+    int fd, std::uint64_t base_id, std::uint64_t thin_id,
+    const std::function<bool(std::uint64_t, std::uint64_t, bool)>& visit);
+
 }  // namespace lvmd::metadata

@@ -15,6 +15,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
 #include "lvmd/model/condition.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::model {
 namespace {
@@ -200,11 +201,24 @@ Status check_pool_space(const VolumeGroup& group, const ThinPoolTarget& pool) {
                                pool.metadata_high_water_percent);
 }
 
+Status check_room_for_moves(const VolumeGroup& group, const LogicalVolume& lv) {
+  constexpr double kLimitPercent = 95;
+  const LogicalVolume* const pool = group.find(lv.pool);
+  if (pool == nullptr || !pool->usage ||
+      std::max(pool->usage->data_percent, pool->usage->metadata_percent) < kLimitPercent)
+    return {};
+  return fail(Code::kResourceExhausted, "thin pool {}/{} is more than {} % full", group.name,
+              pool->name, kLimitPercent)
+      .because(reason::kPoolAboveMark)
+      .with(key::kPool, pool->name);
+}
+
 Result<Bytes> provisionable(const VolumeGroup& group, const ThinPoolTarget& pool) {
   ASSIGN_OR_RETURN(const auto found, find_thin_pool(group, pool));
   Bytes provisioned;
   for (const LogicalVolume& lv : group.logical_volumes)
-    if (lv.role == LvRole::kThin && lv.pool == pool.name) provisioned = add(provisioned, lv.size);
+    if (lv.role == LvRole::kThin && lv.pool == pool.name && !find_value(lv.tags, kRoundKey))
+      provisioned = add(provisioned, lv.size);
   return minus_floor_zero(provisioning_limit(*found, pool.overprovision_ratio), provisioned);
 }
 

@@ -52,4 +52,8 @@ using FreeAreas = std::vector<Extents>;
 [[nodiscard]] Result<Bytes> available(const VolumeGroup& group, const DeviceClass& device_class,
                                       const OptionClass* option_class = nullptr);
 
+// Returns ResourceExhausted if the pool of `lv` is so full that a move could take the space that
+// running writers need [P-MOVE-1]. A thick volume passes.
+[[nodiscard]] Status check_room_for_moves(const VolumeGroup& group, const LogicalVolume& lv);
+
 }  // namespace lvmd::model

@@ -52,6 +52,7 @@ internal::MoverSettings settings(const supervisor::ModuleContext& context) {
   settings.set_record_directory(record_directory(context));
   settings.set_cache_directory(kCacheDirectory);
   settings.set_stall_seconds(kStallSeconds);
+  settings.set_lvmd_socket(context.config.socket_path);
   // restic reads both spellings, and curl only the first.
   for (const auto& [name, other] :
        {std::pair{"http_proxy", "HTTP_PROXY"}, std::pair{"https_proxy", "HTTPS_PROXY"},

@@ -36,6 +36,7 @@ UnitProperty::Pairs devices(const MoverUnit& unit) {
                        unit.device->writable ? "rw" : "r");
   if (!unit.device->metadata.empty())
     allowed.emplace_back("/dev/block/" + unit.device->metadata, "r");
+  if (!unit.device->base.empty()) allowed.emplace_back("/dev/block/" + unit.device->base, "r");
   // A backup may contain device nodes: a restore may create them but not open them.
   if (unit.device->writable) {
     allowed.emplace_back("block-*", "m");
@@ -63,18 +64,22 @@ std::string mover_unit_name(v1::Operation operation, std::string_view id) {
 MoverUnit mover_unit(const internal::MoverJob& job, std::string program,
                      const config::TransferSettings& limits) {
   const std::string title = describe(TransferKey{.operation = job.operation(), .id = job.id()});
-  MoverUnit unit{.name = mover_unit_name(job.operation(), job.id()),
-                 .description = "lvmd's " + title,
-                 .program = std::move(program),
-                 .title = title,
-                 .needs_network = !is_local(job.repository().location()),
-                 .limits = limits};
+  MoverUnit unit{
+      .name = mover_unit_name(job.operation(), job.id()),
+      .description = "lvmd's " + title,
+      .program = std::move(program),
+      .title = title,
+      .needs_network = !is_stream(job.operation()) && !is_local(job.repository().location()),
+      .limits = limits};
   if (!job.has_device()) return unit;
   unit.description += fmt::format(" of {}/{}", job.device().volume_group(), job.device().name());
   unit.device = MoverUnit::Device{.major = job.device().major(),
                                   .minor = job.device().minor(),
-                                  .writable = job.operation() == v1::OPERATION_RESTORE,
+                                  .writable = job.operation() == v1::OPERATION_RESTORE ||
+                                              job.operation() == v1::OPERATION_RECEIVE,
                                   .metadata = job.settings().thin().metadata()};
+  if (job.has_base())
+    unit.device->base = fmt::format("{}:{}", job.base().major(), job.base().minor());
   return unit;
 }
 

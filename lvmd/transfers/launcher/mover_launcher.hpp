@@ -30,10 +30,12 @@ struct MoverUnit {
   struct Device {
     std::uint32_t major = 0;
     std::uint32_t minor = 0;
-    // True for a restore.
+    // True for a restore or a receiver.
     bool writable = false;
     // For a thin volume, the "MAJOR:MINOR" of its pool's metadata.
     std::string metadata{};
+    // The same for the base of a stream.
+    std::string base{};
   };
 
   // For example, "lvmd-transfer-backup-x.service".

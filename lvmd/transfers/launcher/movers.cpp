@@ -57,6 +57,8 @@ Status check_mover_job(const internal::MoverJob& job, const config::TransferSett
                        const std::filesystem::path& sysfs) {
   RETURN_IF_ERROR(check_job(job));
   RETURN_IF_ERROR(check_settings(job.settings()));
+  if (job.has_base()) RETURN_IF_ERROR(check_device(job.base(), volume_groups, sysfs));
+  if (is_stream(job.operation())) return check_device(job.device(), volume_groups, sysfs);
   RETURN_IF_ERROR(
       check_below_roots("repository.location", job.repository().location(), limits.local_roots));
   return job.has_device() ? check_device(job.device(), volume_groups, sysfs) : Status{};
@@ -83,6 +85,14 @@ void add_thin_device(internal::MoverJob& job, const std::filesystem::path& sysfs
   if (!id || !pool_minor) return;
   const auto pool = table_of(*pool_minor);
   if (pool.empty()) return;
+  if (job.has_base()) {
+    const auto base = table_of(job.base().minor());
+    const auto base_id = base.size() == 2 && base[0] == thin[0]
+                             ? parse_number<std::uint64_t>(base[1])
+                             : std::nullopt;
+    if (!base_id) return;
+    job.mutable_settings()->mutable_thin()->set_base_id(*base_id);
+  }
   job.mutable_settings()->mutable_thin()->set_metadata(pool.front());
   job.mutable_settings()->mutable_thin()->set_id(*id);
 }
@@ -148,7 +158,7 @@ void Movers::start(std::uint64_t number, internal::MoverJob& job) {
   clean_up_records(now);
   const auto attempt = next_attempt(key, now);
   if (!attempt) return send_reply(number, std::unexpected(attempt.error()));
-  if (running(now) >= spec_.limits.max_running)
+  if (obeys_limit(job) && running(now) >= spec_.limits.max_running)
     return send_reply(number,
                       fail(Code::kResourceExhausted,
                            "{} transfers are running, which is the limit (transfers.max-running in "
@@ -211,7 +221,8 @@ std::size_t Movers::running(Time now) const {
   const auto records = list_records(directory);
   if (!records) return 0;
   return static_cast<std::size_t>(std::ranges::count_if(*records, [&](const auto& listed) {
-    return listed.second && is_live(directory, *listed.second, now, kStartTimeout);
+    return listed.first.operation != v1::OPERATION_RECEIVE && listed.second &&
+           is_live(directory, *listed.second, now, kStartTimeout);
   }));
 }
 

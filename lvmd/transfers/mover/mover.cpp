@@ -70,10 +70,7 @@ StepResult<void> inspect_volume(const internal::MoverJob& job, Source& source) {
   auto volume = open_volume(job.device());
   if (!volume) return volume_failed(volume.error());
   source.volume = std::move(*volume);
-  if (const std::string& number = job.settings().thin().metadata(); !number.empty())
-    source.volume.thin_metadata.reset(
-        ::open(("/dev/dm-" + number.substr(number.find(':') + 1)).c_str(),
-               O_RDONLY | O_DIRECT | O_CLOEXEC));
+  source.volume.thin_metadata = open_thin_metadata(job.settings().thin().metadata());
   const bool backup = job.operation() == v1::OPERATION_BACKUP;
   if (backup != source.volume.read_only)
     return failed(code::kVolumeMount, cause::kMoverFailed,
@@ -160,6 +157,7 @@ StepResult<void> do_operation(const internal::MoverJob& job, Supervision& superv
 
 // Closes the volume before it returns, because a client removes it as soon as it sees the result.
 StepResult<void> run_operation(const internal::MoverJob& job, Supervision& supervision) {
+  if (transfers::is_stream(job.operation())) return run_stream(job, supervision);
   Source source;
   auto done = do_operation(job, supervision, source);
   // An overflow shows as a read error of any step.

@@ -18,6 +18,7 @@
 
 #include "lib/base/process.hpp"
 #include "lib/base/this_process.hpp"
+#include "lvmd/transfers/record/record_name.hpp"
 
 namespace lvmd::transfers::mover {
 
@@ -31,6 +32,7 @@ Supervision::Supervision(UniqueFd signals, RecordWriter& record, const internal:
   if (job.operation() == v1::OPERATION_RESTORE) code_ = code::kRestore;
   if (job.operation() == v1::OPERATION_DELETE) code_ = code::kDelete;
   if (job.operation() == v1::OPERATION_CHECK) code_ = code::kCheck;
+  if (is_stream(job.operation())) code_ = code::kStream;
 }
 
 Result<Supervision> Supervision::begin(const internal::MoverJob& job, RecordWriter& record) {

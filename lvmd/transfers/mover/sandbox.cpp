@@ -99,6 +99,7 @@ Status build_root(const SandboxPlan& plan, const UniqueFd& cache) {
     for (const std::string& path : {std::string{kDevicePath}, unique_device_path(plan.device_path)})
       RETURN_IF_ERROR(bind_mount(plan.device_path, staged(path), 0));
   RETURN_IF_ERROR(bind_mount("/proc", staged("/proc"), kReadOnly | MOUNT_ATTR_NOEXEC));
+  if (plan.restic_path.empty()) return {};
   RETURN_IF_ERROR(bind_mount(plan.restic_path, staged(kResticPath), kReadOnly));
   const auto bind_mount_fd = [](const UniqueFd& directory, std::string_view path) {
     return bind_mount(fmt::format("/proc/self/fd/{}", directory.get()), staged(path), kData);

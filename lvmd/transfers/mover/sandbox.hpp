@@ -28,7 +28,7 @@ inline constexpr std::string_view kDevicePath = "/dev/volume";
 [[nodiscard]] std::string unique_device_path(const std::string& device_path);
 
 struct SandboxPlan {
-  // Paths on the host.
+  // Paths on the host. Without restic, the sandbox has none of its directories either.
   std::string restic_path;
   std::string cache_directory;
   // The size of /tmp in bytes, or 0 for no /tmp.

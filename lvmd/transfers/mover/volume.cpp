@@ -79,6 +79,12 @@ Result<Volume> open_volume(const internal::VolumeDevice& device, const std::stri
   return volume;
 }
 
+UniqueFd open_thin_metadata(const std::string& number) {
+  if (number.empty()) return UniqueFd{};
+  return UniqueFd{::open(("/dev/dm-" + number.substr(number.find(':') + 1)).c_str(),
+                         O_RDONLY | O_DIRECT | O_CLOEXEC)};
+}
+
 Result<Contents> contents_of(const std::string& device_path) {
   ASSIGN_OR_RETURN(const auto found, filesystem::leading_signatures(device_path));
   Contents contents;

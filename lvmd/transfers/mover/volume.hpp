@@ -32,6 +32,9 @@ struct Volume {
 [[nodiscard]] Result<Volume> open_volume(const internal::VolumeDevice& device,
                                          const std::string& block_devices = "/sys/dev/block");
 
+// Opens the metadata device "MAJOR:MINOR" of a thin pool. The result is closed if that fails.
+[[nodiscard]] UniqueFd open_thin_metadata(const std::string& number);
+
 // What a volume contains.
 struct Contents {
   // Set if the volume has a file system that lvmd can mount.

@@ -81,6 +81,25 @@ Status check_credentials(const v1::Credentials& credentials, std::string_view lo
   return {};
 }
 
+Status check_stream(const v1::Stream& stream) {
+  constexpr std::uint64_t kUnit = 64U << 10U;
+  constexpr std::uint64_t kLargestSize = std::uint64_t{1} << 62U;
+  constexpr std::uint64_t kLargestAlignment = std::uint64_t{1} << 32U;
+  const auto invalid = [](std::string_view field, std::uint64_t value) {
+    return fail(Code::kInvalidArgument, "stream.{} {} is not valid", field, value);
+  };
+  const std::uint64_t size = stream.size_bytes();
+  if (size == 0 || size % 512 != 0 || size > kLargestSize) return invalid("size_bytes", size);
+  if (stream.alignment() == 0 || stream.alignment() % kUnit != 0 ||
+      stream.alignment() > kLargestAlignment)
+    return invalid("alignment", stream.alignment());
+  if (stream.position() > 2 * size || stream.position() % size % kUnit != 0)
+    return invalid("position", stream.position());
+  if (!v1::Stream::Check_IsValid(stream.check()))
+    return invalid("check", static_cast<std::uint32_t>(stream.check()));
+  return stream.base().empty() ? Status{} : model::check_lv_name("stream.base", stream.base());
+}
+
 bool is_snapshot_id(std::string_view id) {
   return id.size() >= 8 && id.size() <= kSnapshotIdLength && std::ranges::all_of(id, [](char c) {
            return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
@@ -105,7 +124,13 @@ Status check_restore(const internal::MoverJob& job) {
 }  // namespace
 
 bool needs_volume(v1::Operation operation) {
-  return operation == v1::OPERATION_BACKUP || operation == v1::OPERATION_RESTORE;
+  return operation == v1::OPERATION_BACKUP || operation == v1::OPERATION_RESTORE ||
+         is_stream(operation);
+}
+
+bool obeys_limit(const internal::MoverJob& job) {
+  return !is_stream(job.operation()) ||
+         (job.operation() == v1::OPERATION_SEND && !job.has_base() && !job.sealed());
 }
 
 Status check_settings(const internal::MoverSettings& settings) {
@@ -125,6 +150,7 @@ Status check_settings(const internal::MoverSettings& settings) {
 Status check_job(const internal::MoverJob& job) {
   RETURN_IF_ERROR(check_key({.operation = job.operation(), .id = job.id()}));
   if (needs_volume(job.operation())) RETURN_IF_ERROR(check_device(job.device()));
+  if (is_stream(job.operation())) return check_stream(job.stream());
   if (!v1::Mode_IsValid(job.mode()))
     return fail(Code::kInvalidArgument, "mode {} is unknown", static_cast<int>(job.mode()));
   RETURN_IF_ERROR(check_repository(job.repository()));

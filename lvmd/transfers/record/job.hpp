@@ -7,8 +7,13 @@
 
 namespace lvmd::transfers {
 
-// Returns true for a backup or a restore. The other operations need only a restic repository.
+// Returns true for a backup, a restore or a stream. The other operations need only a restic
+// repository.
 [[nodiscard]] bool needs_volume(v1::Operation operation);
+
+// Returns true unless the job starts regardless of transfers.max-running. Of a move, only the first
+// round waits, because the others are short or a pod waits for them [P-MOVE-4].
+[[nodiscard]] bool obeys_limit(const internal::MoverJob& job);
 
 // Validates the id, names, location, options, certificates and credentials, and checks that the
 // fields fit the operation. Returns InvalidArgument with the field name, never with a secret.

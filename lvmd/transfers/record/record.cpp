@@ -55,7 +55,8 @@ bool has_ended(v1::Phase phase) {
 
 bool can_start_again(const v1::Transfer& transfer) {
   return transfer.phase() == v1::PHASE_FAILED || transfer.phase() == v1::PHASE_CANCELLED ||
-         (transfer.phase() == v1::PHASE_SUCCEEDED && transfer.operation() == v1::OPERATION_CHECK);
+         (transfer.phase() == v1::PHASE_SUCCEEDED &&
+          (transfer.operation() == v1::OPERATION_CHECK || is_stream(transfer.operation())));
 }
 
 TransferKey key_of(const internal::TransferRecord& record) {
@@ -83,6 +84,7 @@ std::string spec_digest(const internal::MoverJob& job) {
   spec.clear_attempt();
   spec.clear_settings();
   spec.clear_restore_state();
+  spec.clear_base();
   if (spec.has_device()) {
     const internal::VolumeDevice device = spec.device();
     spec.clear_device();
@@ -132,6 +134,7 @@ std::string_view execution_failed(v1::Operation operation) {
   if (operation == v1::OPERATION_RESTORE) return "RestoreExecutionFailed";
   if (operation == v1::OPERATION_DELETE) return "DeleteExecutionFailed";
   if (operation == v1::OPERATION_CHECK) return "CheckExecutionFailed";
+  if (is_stream(operation)) return "StreamFailed";
   return "SnapshotExecutionFailed";
 }
 

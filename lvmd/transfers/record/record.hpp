@@ -22,8 +22,8 @@ using Time = std::chrono::system_clock::time_point;
 [[nodiscard]] bool has_ended(v1::Phase phase);
 
 // Returns true if a start request with the same id runs the transfer again. That is so after a
-// failure or cancellation, and after a successful repository check, whose result may be stale
-// [P-XFER-1, P-XFER-20].
+// failure or cancellation, and after a successful repository check, whose result may be stale,
+// or stream [P-XFER-1, P-XFER-20].
 [[nodiscard]] bool can_start_again(const v1::Transfer& transfer);
 
 [[nodiscard]] TransferKey key_of(const internal::TransferRecord& record);

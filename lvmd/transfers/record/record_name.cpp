@@ -18,6 +18,8 @@ std::string_view operation_name(v1::Operation operation) {
   if (operation == v1::OPERATION_RESTORE) return "restore";
   if (operation == v1::OPERATION_DELETE) return "delete";
   if (operation == v1::OPERATION_CHECK) return "check";
+  if (operation == v1::OPERATION_SEND) return "send";
+  if (operation == v1::OPERATION_RECEIVE) return "receive";
   return {};
 }
 
@@ -42,8 +44,7 @@ Status check_key(const TransferKey& key) {
 }
 
 std::optional<TransferKey> key_of_record(std::string_view file_name) {
-  for (const v1::Operation operation :
-       {v1::OPERATION_BACKUP, v1::OPERATION_RESTORE, v1::OPERATION_DELETE, v1::OPERATION_CHECK}) {
+  for (const v1::Operation operation : kOperations) {
     const std::string_view name = operation_name(operation);
     if (!file_name.starts_with(name) || !file_name.substr(name.size()).starts_with('-')) continue;
     const std::string_view id = file_name.substr(name.size() + 1);

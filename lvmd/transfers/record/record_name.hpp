@@ -4,6 +4,7 @@
 // begin with a dot, so names never collide, even for an id such as "x.lock" [P-XFER-1].
 #pragma once
 
+#include <array>
 #include <compare>
 #include <optional>
 #include <string>
@@ -14,6 +15,15 @@
 
 namespace lvmd::transfers {
 
+inline constexpr std::array kOperations{v1::OPERATION_BACKUP, v1::OPERATION_RESTORE,
+                                        v1::OPERATION_DELETE, v1::OPERATION_CHECK,
+                                        v1::OPERATION_SEND,   v1::OPERATION_RECEIVE};
+
+// True for the two ends of a round of a move, which need no repository.
+[[nodiscard]] inline bool is_stream(v1::Operation operation) {
+  return operation == v1::OPERATION_SEND || operation == v1::OPERATION_RECEIVE;
+}
+
 struct TransferKey {
   v1::Operation operation = v1::OPERATION_UNSPECIFIED;
   std::string id;
@@ -21,7 +31,7 @@ struct TransferKey {
   friend auto operator<=>(const TransferKey&, const TransferKey&) = default;
 };
 
-// Returns "backup", "restore", "delete" or "check"; empty for an unknown number.
+// Returns a word such as "backup"; empty for an unknown number.
 [[nodiscard]] std::string_view operation_name(v1::Operation operation);
 
 // Returns "backup-<id>". The key must pass check_key().

@@ -38,6 +38,8 @@ class TransferService final : public v1::TransferService::CallbackService {
                                      v1::Transfer* response) override;
   server::UnaryReactor* StartCheck(server::Context* context, const v1::StartCheckRequest* request,
                                    v1::Transfer* response) override;
+  server::UnaryReactor* StartStream(server::Context* context, const v1::StartStreamRequest* request,
+                                    v1::Transfer* response) override;
   server::UnaryReactor* Get(server::Context* context, const v1::TransferName* request,
                             v1::Transfer* response) override;
   server::UnaryReactor* List(server::Context* context, const v1::ListTransfersRequest* request,
@@ -149,6 +151,12 @@ server::UnaryReactor* TransferService::StartCheck(server::Context* context,
   return start("StartCheck", *context, *request, "", *response);
 }
 
+server::UnaryReactor* TransferService::StartStream(server::Context* context,
+                                                   const v1::StartStreamRequest* request,
+                                                   v1::Transfer* response) {
+  return start("StartStream", *context, *request, request->device_class(), *response);
+}
+
 server::UnaryReactor* TransferService::Get(server::Context* context,
                                            const v1::TransferName* request,
                                            v1::Transfer* response) {
@@ -204,8 +212,6 @@ server::UnaryReactor* TransferService::Cancel(server::Context* context,
   });
 }
 
-constexpr std::array kOperations{v1::OPERATION_BACKUP, v1::OPERATION_RESTORE, v1::OPERATION_DELETE,
-                                 v1::OPERATION_CHECK};
 constexpr std::array<std::pair<v1::Phase, std::string_view>, 5> kPhases{
     {{v1::PHASE_PENDING, "pending"},
      {v1::PHASE_RUNNING, "running"},

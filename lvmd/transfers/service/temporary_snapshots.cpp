@@ -44,6 +44,12 @@ void remove_snapshot(volumes::Backend& backend, const model::DeviceClass& device
 std::optional<std::chrono::seconds> idle_limit(const model::VolumeGroup& group,
                                                const model::LogicalVolume& lv,
                                                const std::optional<v1::Transfer>& backup) {
+  if (model::find_value(lv.tags, model::kRoundKey) && !lv.writable &&
+      model::check_complete(group)) {
+    const model::LogicalVolume* const origin = group.find(lv.origin);
+    if (origin == nullptr || origin->size != lv.size || !model::check_room_for_moves(group, lv))
+      return kSweepInterval;
+  }
   if (!model::backup_of(lv.tags) || lv.writable) return std::nullopt;
   // A commit would mark a late disk as missing. That is worth it only to activate the origin.
   if (!model::check_complete(group)) {
@@ -117,7 +123,8 @@ void TemporarySnapshots::sweep() {
     const auto view = backend_.read_model().view(device_class.volume_group);
     if (!view) continue;
     for (const model::LogicalVolume& lv : view->group->logical_volumes) {
-      const auto backup_id = model::backup_of(lv.tags);
+      auto backup_id = model::backup_of(lv.tags);
+      if (!backup_id) backup_id = model::find_value(lv.tags, model::kRoundKey);
       if (!backup_id || !model::is_volume_of(lv, device_class) || view->hidden->contains(lv.name))
         continue;
       // Several classes can share a volume group, and differ in their erasure.

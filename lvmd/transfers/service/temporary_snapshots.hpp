@@ -1,5 +1,6 @@
 // Removes the temporary snapshots that their clients have left behind [P-SNAP-18]. A thick one
-// slows its source down and blocks its expansion, and a thin one keeps space in its pool.
+// slows its source down and blocks its expansion, and a thin one keeps space in its pool. That of
+// a move stays until its source is gone or expanded, or its pool is nearly full [P-MOVE-1].
 #pragma once
 
 #include <chrono>

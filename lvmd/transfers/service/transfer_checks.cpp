@@ -5,6 +5,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/names.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/transfers/record/job.hpp"
 #include "lvmd/transfers/record/location.hpp"
 #include "lvmd/transfers/record/record_name.hpp"
@@ -52,6 +53,35 @@ Status check_job_of_caller(const internal::MoverJob& job,
   RETURN_IF_ERROR(check_location(kLocation, job.repository().location()));
   RETURN_IF_ERROR(check_below_roots(kLocation, job.repository().location(), local_roots));
   return check_job(job);
+}
+
+Status locate_stream(const volumes::ReadModel& read_model, internal::MoverJob& job) {
+  ASSIGN_OR_RETURN(const auto group, read_model.group(job.device().volume_group()));
+  const auto unfit = [&job](const std::string& name, std::string_view role) {
+    return fail(Code::kFailedPrecondition, "{} is not {} of move {}", name, role, job.id())
+        .because(reason::kMarkDiffers);
+  };
+  const auto has_tag = [&job](const model::LogicalVolume* lv, std::string_view key) {
+    return lv != nullptr && lv->is_active() && lv->device->read_only &&
+           model::find_value(lv->tags, key) == job.id();
+  };
+  const std::string& name = job.device().name();
+  const model::LogicalVolume* const lv = group->find(name);
+  if (job.operation() == v1::OPERATION_RECEIVE) {
+    // udev reads a volume that has any other name.
+    if (lv != nullptr && model::restore_begun(lv->tags) == job.id() && model::is_object_uid(name))
+      return {};
+    return unfit(name, "the incomplete target");
+  }
+  job.set_sealed(has_tag(lv, model::kSealedKey));
+  if (!job.sealed() && !has_tag(lv, model::kRoundKey))
+    return unfit(name, "the sealed source or a snapshot");
+  if (job.stream().base().empty()) return {};
+  const model::LogicalVolume* const base = group->find(job.stream().base());
+  if (!has_tag(base, model::kRoundKey) || base->pool != lv->pool)
+    return unfit(job.stream().base(), "a snapshot");
+  *job.mutable_base() = volumes::device_of(*group, *base);
+  return {};
 }
 
 Status check_mode(int mode) {
@@ -106,6 +136,21 @@ Result<internal::MoverJob> check(const model::ClassCatalog& /*catalog*/,
   return job;
 }
 
+Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
+                                 std::span<const std::string> /*local_roots*/,
+                                 const v1::StartStreamRequest& request) {
+  internal::MoverJob job;
+  job.set_operation(request.operation());
+  job.set_id(request.id());
+  *job.mutable_stream() = request.stream();
+  RETURN_IF_ERROR(name_volume(catalog, request, job));
+  if (!is_stream(job.operation()))
+    return fail(Code::kInvalidArgument, "operation must be OPERATION_SEND or OPERATION_RECEIVE")
+        .because(reason::kInvalidTransfer);
+  RETURN_IF_ERROR(with_reason(check_job(job)));
+  return job;
+}
+
 Status locate_volume(const model::ClassCatalog& catalog, const volumes::ReadModel& read_model,
                      const std::string& device_class, model::Caller caller,
                      internal::MoverJob& job) {
@@ -127,7 +172,7 @@ Status locate_volume(const model::ClassCatalog& catalog, const volumes::ReadMode
                 "volume {} is read-only: a restore needs a writable, blank volume", device.name())
         .because(reason::kVolumeReadOnly);
   *job.mutable_device() = std::move(device);
-  return {};
+  return is_stream(job.operation()) ? locate_stream(read_model, job) : Status{};
 }
 
 Status check(const v1::TransferName& name) {

@@ -30,9 +30,13 @@ namespace lvmd::transfers {
 [[nodiscard]] Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
                                                std::span<const std::string> local_roots,
                                                const v1::StartCheckRequest& request);
+[[nodiscard]] Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
+                                               std::span<const std::string> local_roots,
+                                               const v1::StartStreamRequest& request);
 
 // Sets the job's device. The volume must belong to `device_class` and be active. It must be
-// read-only for a backup [P-XFER-7] and writable for a restore. Ignores a job without a volume.
+// read-only for a backup [P-XFER-7] and writable for a restore. A stream needs the tags of its move
+// [P-MOVE-4]. Ignores a job without a volume.
 [[nodiscard]] Status locate_volume(const model::ClassCatalog& catalog,
                                    const volumes::ReadModel& read_model,
                                    const std::string& device_class, model::Caller caller,

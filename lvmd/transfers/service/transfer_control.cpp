@@ -6,6 +6,7 @@
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd/ipc/convert.hpp"
+#include "lvmd/transfers/record/job.hpp"
 #include "lvmd/transfers/record/record.hpp"
 
 namespace lvmd::transfers {
@@ -91,6 +92,8 @@ Status TransferControl::check_restic() const {
 std::size_t TransferControl::count_running_or_starting() const {
   auto keys = index_.running();
   for (const auto& [key, start] : starts_) keys.insert(key);
+  std::erase_if(keys,
+                [](const TransferKey& key) { return key.operation == v1::OPERATION_RECEIVE; });
   return keys.size();
 }
 
@@ -109,9 +112,9 @@ void TransferControl::begin(internal::MoverJob job, Callback done) {
       // An identical start may have ended since the caller checked.
     } else if (auto known = find_duplicate(job); !known || *known) {
       answer = known ? TransferResult{std::move(**known)} : std::unexpected(known.error());
-    } else if (auto usable = check_restic(); !usable) {
+    } else if (auto usable = check_restic(); !usable && !is_stream(key.operation)) {
       answer = std::unexpected(usable.error());
-    } else if (count_running_or_starting() >= max_running_) {
+    } else if (obeys_limit(job) && count_running_or_starting() >= max_running_) {
       answer = fail(Code::kResourceExhausted,
                     "{} transfers are running, which is the limit (transfers.max-running in "
                     "lvmd.yaml): try again when one has ended",

@@ -7,6 +7,7 @@ volume_service = static_library(
   'health_tracker.cpp',
   'lv_service.cpp',
   'module.cpp',
+  'move_service.cpp',
   'observer_client.cpp',
   'owner_service.cpp',
   'read_model.cpp',

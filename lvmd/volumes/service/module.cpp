@@ -6,6 +6,7 @@
 
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/volumes/service/lv_service.hpp"
+#include "lvmd/volumes/service/move_service.hpp"
 #include "lvmd/volumes/service/owner_service.hpp"
 #include "lvmd/volumes/service/status_service.hpp"
 #include "lvmd/volumes/service/vg_service.hpp"
@@ -37,6 +38,7 @@ class ServerModuleImpl final : public ServerModule {
       : backend_(std::move(catalog), {setup.volume_groups().begin(), setup.volume_groups().end()},
                  host.metrics()),
         lv_service_(backend_, host),
+        move_service_(backend_, host),
         vg_service_(backend_, host),
         owner_service_(backend_, host),
         status_service_(backend_, host),
@@ -50,7 +52,8 @@ class ServerModuleImpl final : public ServerModule {
 
   std::vector<grpc::Service*> services(server::SocketKind kind) override {
     if (kind == server::SocketKind::kFull)
-      return {&lv_service_, &owner_service_, &status_service_, &vg_service_, &volume_service_};
+      return {&lv_service_,     &move_service_, &owner_service_,
+              &status_service_, &vg_service_,   &volume_service_};
     if (kind == server::SocketKind::kReadOnly) return {&status_service_, &vg_service_};
     return {};
   }
@@ -90,6 +93,7 @@ class ServerModuleImpl final : public ServerModule {
  private:
   Backend backend_;
   LvService lv_service_;
+  MoveService move_service_;
   VgService vg_service_;
   OwnerService owner_service_;
   StatusService status_service_;

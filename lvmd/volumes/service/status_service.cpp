@@ -152,6 +152,9 @@ void fill_volume(v1::VolumeStatus& status, const model::LogicalVolume& lv) {
   status.set_claim(std::string{model::claim_of(lv.tags).value_or("")});
   status.set_persistent_volume(std::string{model::persistent_volume_of(lv.tags).value_or("")});
   status.set_restore(std::string{model::restore_begun(lv.tags).value_or("")});
+  status.set_sealed_by(std::string{model::find_value(lv.tags, model::kSealedKey).value_or("")});
+  status.set_retired(model::find_value(lv.tags, model::kRetiredKey).has_value());
+  status.set_snapshot_for(std::string{model::find_value(lv.tags, model::kRoundKey).value_or("")});
   for (const std::string& tag : model::caller_tags(lv.tags)) status.add_tags(tag);
 }
 

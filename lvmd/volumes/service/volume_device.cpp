@@ -152,6 +152,7 @@ Result<internal::VolumeDevice> find_device(const ReadModel& read_model,
         .because(reason::kVolumeNotFound);
   Status usable = model::check_access(caller, *lv);
   if (usable && reads == Reads::kYes) usable = model::check_restored("name", *lv);
+  if (usable && reads == Reads::kYes) usable = model::check_not_sealed("name", *lv);
   RETURN_IF_ERROR(usable);
   return device_of(*view.group, *lv);
 }

@@ -44,7 +44,7 @@ enum class Reads : std::uint8_t { kNo, kYes };
 
 // Returns NotFound if the class has no such volume or it is still being created [P-MOUNT-3]. Also
 // fails if `caller` may not access the volume (model::check_access()) or, for Reads::kYes, if a
-// restore into the volume is incomplete (model::check_restored()).
+// restore into the volume is incomplete (model::check_restored()), or a move has sealed it.
 [[nodiscard]] Result<internal::VolumeDevice> find_device(const ReadModel& read_model,
                                                          const model::DeviceClass& device_class,
                                                          const std::string& volume,

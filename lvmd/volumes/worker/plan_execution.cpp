@@ -109,6 +109,8 @@ Status VolumeGroupWorker::commit(const Plan& plan, model::VgState& state) {
     const auto probing = executor_.report_step("blkid", plan.intent.volume, kProbeTimeout);
     RETURN_IF_ERROR(check_blank(*state.group->find(plan.intent.volume)));
   }
+  if (plan.only_if_unused)
+    RETURN_IF_ERROR(check_unused(*state.group, *state.group->find(plan.intent.volume)));
   failpoint("worker.marking");
   Status done;
   for (const lvm::LvmCommand& command : plan.commands)

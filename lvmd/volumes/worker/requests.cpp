@@ -144,7 +144,8 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                                   .add = {call.add().begin(), call.add().end()},
                                   .remove = {call.remove().begin(), call.remove().end()},
                                   .replace = {call.replace().begin(), call.replace().end()},
-                                  .only_if_blank = call.if_blank()},
+                                  .only_if_blank = call.if_blank(),
+                                  .rename = call.rename()},
                                  caller);
     }
     case internal::WorkerRequest::kHiddenAcknowledged:

@@ -3,7 +3,7 @@ lvmd_v1_message_sources = []
 lvmd_v1_message_headers = []
 lvmd_v1_service_sources = []
 lvmd_v1_service_headers = []
-foreach name : ['mount', 'owner', 'status', 'transfer', 'volume']
+foreach name : ['mount', 'move', 'owner', 'status', 'transfer', 'volume']
   messages = custom_target(
     'lvmd.v1.' + name + '.proto',
     input: name + '.proto',
@@ -14,6 +14,7 @@ foreach name : ['mount', 'owner', 'status', 'transfer', 'volume']
       '--cpp_out=@OUTDIR@/../..',
       '@INPUT@',
     ],
+    depend_files: name == 'move' ? files('transfer.proto') : [],
   )
   services = custom_target(
     'lvmd.v1.' + name + '.grpc',

@@ -202,7 +202,7 @@ class FakeService : public client::VolumeService {
     return all;
   }
   Result<Quantity> create(const client::NewVolume& wanted) override {
-    const auto& [volume, size, option_class, owner, restore, claim, requested] = wanted;
+    const auto& [volume, size, option_class, owner, restore, claim, requested, tags] = wanted;
     attributes[volume.name] = requested;
     calls.push_back("create " + volume.name + " " + option_class);
     if (!restore.empty()) restores[volume.name] = restore;

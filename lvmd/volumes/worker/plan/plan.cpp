@@ -230,6 +230,8 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .about("source_volume", request.source);
   RETURN_IF_ERROR(check_source(device_class, *source, request));
   RETURN_IF_ERROR(model::check_restored("source_volume", *source));
+  if (model::find_value(source->tags, model::kRetiredKey))
+    RETURN_IF_ERROR(model::check_not_sealed("source_volume", *source));
   RETURN_IF_ERROR(check_reloadable(group, *source));
   for (std::string& tag : model::content_tags(model::content_of(*source)))
     spec.mutable_tags.push_back(std::move(tag));
@@ -243,7 +245,13 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .with(key::kExisting, model::usable_size(*source).value);
   const model::Bytes size = std::max(requested, source->size);
   spec.creation.size = size;
-  if (device_class.is_thin()) RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
+  // Otherwise no volume could leave a pool that is fully provisioned.
+  if (model::find_value(request.mutable_tags, model::kRoundKey)) {
+    RETURN_IF_ERROR(model::check_complete(group));
+    RETURN_IF_ERROR(model::check_room_for_moves(group, *source));
+  } else if (device_class.is_thin()) {
+    RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));
+  }
   RETURN_IF_ERROR(
       model::check_metadata_space(group, model::min_metadata_bytes(variable_tags(spec))));
 
@@ -280,6 +288,7 @@ Result<Plan> plan_resize(const model::VolumeGroup& group, const model::ClassCata
         .because(reason::kVolumeNotFound);
   const model::Bytes size = with_header(request.size, lv->tags);
   if (size <= lv->size) return Plan{};
+  RETURN_IF_ERROR(model::check_not_sealed("name", *lv));
   RETURN_IF_ERROR(check_no_backup(group, *lv));
   RETURN_IF_ERROR(check_reloadable(group, *lv));
 

@@ -22,6 +22,8 @@ struct Plan {
   Intent intent{};
   // If true, the commands run only if the volume contains no data [P-MOUNT-7].
   bool only_if_blank = false;
+  // If true, the commands of a single commit run only if the volume is closed [P-MOVE-2].
+  bool only_if_unused = false;
   // If true, the change is one atomic LVM commit. The worker then writes no intent and uses only
   // `intent.volume`.
   bool single_commit = false;
@@ -81,6 +83,8 @@ struct TagsRequest {
   std::vector<std::string> replace{};
   // If true, the request fails if the volume contains data.
   bool only_if_blank = false;
+  // If not empty, the request changes only the name of the volume.
+  std::string rename{};
 };
 
 // Plans a new volume (P-CREATE). The plan is empty if an identical volume exists (P-IDEM).
@@ -106,7 +110,8 @@ struct TagsRequest {
 // Like plan_remove(), but for any LV and without validation.
 [[nodiscard]] Plan plan_remove_unchecked(const model::VolumeGroup& group,
                                          const model::LogicalVolume& lv, model::Erase erase);
-// Plans a change of a volume's mutable tags [P-TAG-6, P-TAG-7].
+// Plans a change of a volume's mutable tags [P-TAG-6, P-TAG-7]. The volume is read-only while it
+// has the tag of a seal [P-MOVE-2].
 [[nodiscard]] Result<Plan> plan_tags(const model::VolumeGroup& group,
                                      const model::ClassCatalog& catalog,
                                      const TagsRequest& request);

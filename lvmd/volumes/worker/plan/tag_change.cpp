@@ -9,6 +9,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/names.hpp"
 #include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/worker/plan/checks.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
@@ -51,6 +52,51 @@ Status check_single(const std::string& volume, std::span<const std::string> tags
   return {};
 }
 
+Result<Plan> plan_rename(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                         const std::string& name) {
+  Plan plan;
+  plan.intent.volume = lv.name;
+  plan.single_commit = true;
+  if (name == lv.name && lv.is_active()) return plan;
+  RETURN_IF_ERROR(model::check_complete(group));
+  if (name != lv.name) {
+    RETURN_IF_ERROR(model::check_new_lv_name("rename", name, group.name));
+    if (group.find(name) != nullptr)
+      return fail(Code::kAlreadyExists, "volume group {} already has an LV {}", group.name, name)
+          .because(reason::kNameTaken);
+    // The name of an active device would be wrong after a kill.
+    plan.commands = rename_for_erasure_commands(group.name, lv.name, name, /*udev_sync=*/true);
+    plan.only_if_unused = true;
+  }
+  plan.commands.push_back(activate_command(fmt::format("{}/{}", group.name, name), lv));
+  return plan;
+}
+
+// One commit changes the tag and the permission.
+Status add_seal(Plan& plan, const model::LogicalVolume& lv, std::span<const std::string> after) {
+  const bool is_sealed = model::find_value(after, model::kSealedKey).has_value();
+  if (is_sealed == model::find_value(lv.tags, model::kSealedKey).has_value()) return {};
+  if (model::find_value(after, model::kRetiredKey) && !is_sealed)
+    return model::check_not_sealed("name", lv);
+  if (is_sealed && !lv.writable)
+    return fail(Code::kFailedPrecondition, "volume {} is read-only, so it cannot move", lv.name)
+        .because(reason::kVolumeReadOnly);
+  if (is_sealed) RETURN_IF_ERROR(model::check_restored("name", lv));
+  if (is_sealed == lv.writable) plan.commands.front().option("-p", is_sealed ? "r" : "rw");
+  plan.only_if_unused = is_sealed;
+  return {};
+}
+
+// LVM was killed after its commit, and the kernel has the previous permission.
+bool has_outdated_seal(const model::LogicalVolume& lv, const TagsRequest& request) {
+  const auto is_seal = [](const std::string& tag) {
+    return model::private_key(tag) == model::kSealedKey;
+  };
+  return lv.is_active() && (lv.device->suspended || lv.device->read_only == lv.writable) &&
+         (std::ranges::any_of(request.add, is_seal) ||
+          std::ranges::any_of(request.remove, is_seal));
+}
+
 }  // namespace
 
 Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalog& catalog,
@@ -61,6 +107,7 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
                        : find_volume(group, catalog, request.device_class, request.name));
   const model::LogicalVolume& lv = *found;
   RETURN_IF_ERROR(check_request(request));
+  if (!request.rename.empty()) return plan_rename(group, lv, request.rename);
   std::vector<std::string> removed;
   std::vector<std::string> after;
   for (const std::string& tag : lv.tags) {
@@ -75,14 +122,20 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
     added.push_back(tag);
     after.push_back(tag);
   }
-  if (added.empty() && removed.empty()) return Plan{};
+  Plan plan;
+  plan.intent.volume = lv.name;
+  plan.single_commit = true;
+  if (added.empty() && removed.empty()) {
+    if (has_outdated_seal(lv, request))
+      plan.commands.push_back(refresh_command(fmt::format("{}/{}", group.name, lv.name), lv));
+    return plan;
+  }
   RETURN_IF_ERROR(model::check_complete(group));
   lvm::LvmCommand command = tags_command(group.name, lv.name, added, removed);
   RETURN_IF_ERROR(command.line());
-  Plan plan{.commands = {std::move(command)}};
-  plan.intent.volume = lv.name;
+  plan.commands.push_back(std::move(command));
+  RETURN_IF_ERROR(add_seal(plan, lv, after));
   plan.only_if_blank = request.only_if_blank && !added.empty();
-  plan.single_commit = true;
   plan.metadata_increase = model::min_metadata_bytes(added);
   return plan;
 }

@@ -1,0 +1,377 @@
+#include "lib/client/move_client.hpp"
+
+#include <fmt/format.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <thread>
+#include <vector>
+
+#include "lib/api/names.hpp"
+#include "lib/base/reason.hpp"
+#include "lvmd.grpc.pb.h"
+#include "lvmd/v1/move.grpc.pb.h"
+#include "lvmd/v1/transfer.grpc.pb.h"
+
+namespace lvmd::client {
+namespace {
+
+using MoveClock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds kMoverPoll{25};
+constexpr std::chrono::seconds kCheckpointInterval{30};
+
+class SocketChannel final : public Channel {
+ public:
+  explicit SocketChannel(UniqueFd socket) : socket_(std::move(socket)) {}
+
+  Result<std::size_t> read(std::span<char> bytes) override {
+    return result_of(::recv(socket_.get(), bytes.data(), bytes.size(), 0));
+  }
+  Result<std::size_t> write(std::span<const char> bytes) override {
+    return result_of(::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL));
+  }
+
+ private:
+  static Result<std::size_t> result_of(ssize_t count) {
+    if (count > 0) return static_cast<std::size_t>(count);
+    if (count < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
+    return fail(Code::kOutOfRange, "the mover has closed the stream");
+  }
+
+  UniqueFd socket_;
+};
+
+Status write_fully(Channel& to, std::span<const char> bytes, const Proceed& proceed) {
+  while (!bytes.empty()) {
+    RETURN_IF_ERROR(proceed());
+    ASSIGN_OR_RETURN(const auto count, to.write(bytes));
+    bytes = bytes.subspan(count);
+  }
+  return {};
+}
+
+// Returns a function that calls `work` at most once a second, and repeats its first error.
+Proceed each_second(Proceed work) {
+  return [work = std::move(work), due = MoveClock::now(), result = Status{}]() mutable {
+    if (result && MoveClock::now() >= due) {
+      result = work();
+      due = MoveClock::now() + std::chrono::seconds{1};
+    }
+    return result;
+  };
+}
+
+bool is_over(const v1::Transfer& transfer) {
+  return transfer.phase() != v1::PHASE_PENDING && transfer.phase() != v1::PHASE_RUNNING;
+}
+
+Status outcome_of(const v1::Transfer& transfer) {
+  if (transfer.phase() == v1::PHASE_SUCCEEDED) return {};
+  return fail(Code::kUnavailable, "{}",
+              transfer.has_error() ? transfer.error().message() : "the stream was cancelled");
+}
+
+// The second round checks the whole volume. So does the last one if there was no second.
+v1::Stream::Check check_after(std::uint32_t rounds, bool is_last) {
+  if (rounds >= 2) return v1::Stream::CHECK_CHANGES;
+  return rounds == 1 || is_last ? v1::Stream::CHECK_ALL : v1::Stream::CHECK_NONE;
+}
+
+// Returns the checkpoint from which the offered round starts.
+Result<v1::Checkpoint> start_of(const v1::Checkpoint& now, const v1::RoundOffer& offer) {
+  const v1::Stream& stream = offer.stream();
+  const bool resumes = now.partial() == offer.name() && now.base() == stream.base();
+  const bool follows =
+      stream.base().empty() || (now.partial().empty() && now.base() == stream.base());
+  if (resumes ? stream.position() > now.position() : !follows || stream.position() != 0)
+    return fail(Code::kUnavailable,
+                "the source offers a round that does not follow the checkpoint");
+  v1::Checkpoint start;
+  start.set_rounds(stream.base().empty() ? 0 : now.rounds());
+  start.set_base(stream.base());
+  start.set_partial(offer.name());
+  start.set_position(stream.position());
+  return start;
+}
+
+// The offer names an LV only if it resumes a round, or the source is sealed.
+v1::RoundOffer offer_without_snapshot(const v1::MoveState& source, const std::string& volume,
+                                      const v1::RoundRequest& request) {
+  const v1::Checkpoint& at = request.checkpoint();
+  const auto has_snapshot = [&source](const std::string& name) {
+    return source.pool_problem().empty() && std::ranges::count(source.snapshots(), name) != 0;
+  };
+  const bool has_base = at.base().empty() || has_snapshot(at.base());
+  const bool resumes =
+      has_base && (has_snapshot(at.partial()) || (source.sealed() && at.partial() == volume));
+  v1::RoundOffer offer;
+  offer.set_size_bytes(source.size_bytes());
+  offer.set_sector_bytes(source.sector_bytes());
+  *offer.mutable_content() = source.content();
+  v1::Stream& stream = *offer.mutable_stream();
+  // A round that cannot be completed leaves the target in no known state.
+  if (has_base && (resumes || at.partial().empty())) stream.set_base(at.base());
+  if (resumes) stream.set_position(at.position());
+  if (resumes || source.sealed()) offer.set_name(resumes ? at.partial() : volume);
+  offer.set_last(offer.name() == volume);
+  stream.set_size_bytes(source.size_bytes());
+  stream.set_alignment(request.alignment());
+  stream.set_check(check_after(stream.base().empty() ? 0 : at.rounds(), offer.last()));
+  return offer;
+}
+
+}  // namespace
+
+void set_channel_timeouts(int socket) {
+  const timeval second{.tv_sec = 1, .tv_usec = 0};
+  for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
+    static_cast<void>(::setsockopt(socket, SOL_SOCKET, option, &second, sizeof second));
+}
+
+Status relay(Channel& from, Channel& to, const Proceed& proceed) {
+  std::vector<char> buffer(std::size_t{128} << 10U);
+  for (;;) {
+    RETURN_IF_ERROR(proceed());
+    const auto count = from.read(buffer);
+    if (!count && count.error().code == Code::kOutOfRange) return {};
+    RETURN_IF_ERROR(count);
+    RETURN_IF_ERROR(write_fully(to, std::span{buffer}.first(*count), proceed));
+  }
+}
+
+Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer) {
+  if (target.size_bytes() < offer.size_bytes())
+    return fail(Code::kFailedPrecondition, "the target has {} bytes, but the source has {}",
+                target.size_bytes(), offer.size_bytes());
+  if (target.sector_bytes() == 0 || offer.sector_bytes() == 0)
+    return fail(Code::kUnavailable, "the {} is not active",
+                offer.sector_bytes() == 0 ? "source" : "target");
+  if (target.sector_bytes() != offer.sector_bytes())
+    return fail(
+        Code::kFailedPrecondition,
+        "the target has sectors of {} bytes, but the data of the source is made for sectors "
+        "of {} bytes: choose a class with such disks",
+        target.sector_bytes(), offer.sector_bytes());
+  return {};
+}
+
+Result<v1::MoveState> MoveClient::state() {
+  auto request = make_volume_request<v1::GetMoveRequest>(volume_);
+  request.set_id(id_);
+  return lvmd_.call(*lvmd_.stub<v1::MoveService>(), &v1::MoveService::Stub::GetMove, request);
+}
+
+Status MoveClient::update(v1::UpdateMoveRequest request) {
+  request.set_name(volume_.name);
+  request.set_device_class(volume_.device_class);
+  request.set_id(id_);
+  RETURN_IF_ERROR(
+      lvmd_.call(*lvmd_.stub<v1::MoveService>(), &v1::MoveService::Stub::UpdateMove, request));
+  return {};
+}
+
+Status MoveClient::rename(const std::string& name) {
+  v1::UpdateMoveRequest request;
+  request.set_rename(name);
+  return update(std::move(request));
+}
+
+Status MoveClient::set_seal(v1::UpdateMoveRequest::Seal seal) {
+  v1::UpdateMoveRequest request;
+  request.set_seal(seal);
+  return update(std::move(request));
+}
+
+Status MoveClient::save(const v1::Checkpoint& checkpoint) {
+  v1::UpdateMoveRequest request;
+  *request.mutable_checkpoint() = checkpoint;
+  return update(std::move(request));
+}
+
+Status MoveClient::remove_snapshot(const std::string& name) {
+  const auto removed =
+      lvmd_.call(*lvmd_.stub<proto::LVService>(), &proto::LVService::Stub::RemoveLV,
+                 make_volume_request<proto::RemoveLVRequest>({name, volume_.device_class}));
+  if (!removed && removed.error().code != Code::kNotFound) return std::unexpected(removed.error());
+  return {};
+}
+
+Status MoveClient::remove_snapshots() {
+  ASSIGN_OR_RETURN(const auto source, state());
+  for (const std::string& name : source.snapshots()) RETURN_IF_ERROR(remove_snapshot(name));
+  return {};
+}
+
+Result<v1::RoundOffer> MoveClient::offer(const v1::RoundRequest& request, bool is_due,
+                                         std::uint64_t bytes_per_second) {
+  ASSIGN_OR_RETURN(const auto source, state());
+  v1::RoundOffer offer = offer_without_snapshot(source, volume_.name, request);
+  v1::Stream& stream = *offer.mutable_stream();
+  stream.set_bytes_per_second(bytes_per_second);
+  if (source.sealed()) return offer;
+
+  for (const std::string& name : source.snapshots())
+    if (name != stream.base() && name != offer.name()) RETURN_IF_ERROR(remove_snapshot(name));
+  offer.set_without_rounds(source.thin() ? source.pool_problem() : "the volume is thick");
+  if (!offer.name().empty() || !is_due || !offer.without_rounds().empty()) return offer;
+  v1::UpdateMoveRequest snapshot;
+  ASSIGN_OR_RETURN(*snapshot.mutable_snapshot(), random_uuid());
+  const Status taken = update(snapshot);
+  if (!taken && taken.error().code != Code::kResourceExhausted &&
+      taken.error().code != Code::kFailedPrecondition)
+    return std::unexpected(taken.error());
+  if (taken)
+    offer.set_name(snapshot.snapshot());
+  else
+    offer.set_without_rounds(taken.error().message);
+  return offer;
+}
+
+Result<v1::Transfer> MoveClient::transfer(v1::Operation operation, bool cancels) {
+  using Stub = v1::TransferService::Stub;
+  v1::TransferName name;
+  name.set_operation(operation);
+  name.set_id(id_);
+  return lvmd_.call(*lvmd_.stub<v1::TransferService>(), cancels ? &Stub::Cancel : &Stub::Get, name);
+}
+
+// Cancels the transfer if `proceed` fails, and then waits for a limited time.
+Result<v1::Transfer> MoveClient::await_end(v1::Operation operation, const Proceed& proceed) {
+  auto deadline = MoveClock::time_point::max();
+  for (auto wait = kMoverPoll;; wait = std::min(wait + wait / 4, 10 * kMoverPoll)) {
+    const bool cancels = deadline == MoveClock::time_point::max() && !proceed();
+    if (cancels) deadline = MoveClock::now() + std::chrono::seconds{15};
+    auto now = transfer(operation, cancels);
+    if (!now || is_over(*now)) return now;
+    if (MoveClock::now() > deadline)
+      return fail(Code::kUnavailable, "the mover of volume {} does not stop: check its disks",
+                  volume_.name);
+    std::this_thread::sleep_for(wait);
+  }
+}
+
+Result<UniqueFd> MoveClient::open_stream(v1::Operation operation, const std::string& name,
+                                         const v1::Stream& stream, const Proceed& proceed) {
+  // A client that was killed can have left its mover.
+  if (const auto last = transfer(operation); last && !is_over(*last))
+    RETURN_IF_ERROR(await_end(operation, [] { return fail(Code::kCancelled, "outdated"); }));
+  auto request = make_volume_request<v1::StartStreamRequest>({name, volume_.device_class});
+  request.set_operation(operation);
+  request.set_id(id_);
+  *request.mutable_stream() = stream;
+  for (int attempt = 1;; ++attempt) {
+    const auto started = lvmd_.call(*lvmd_.stub<v1::TransferService>(),
+                                    &v1::TransferService::Stub::StartStream, request);
+    if (started) break;
+    // systemd may still have the unit of the previous round.
+    if (started.error().reason != reason::kMoverNotStarted || attempt == 10)
+      return std::unexpected(started.error());
+    std::this_thread::sleep_for(10 * kMoverPoll);
+  }
+
+  const std::string path = std::filesystem::path{lvmd_.socket_path()}.replace_filename(
+      fmt::format("lvmd-{}-{}.sock", operation == v1::OPERATION_SEND ? "send" : "receive", id_));
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  path.copy(address.sun_path, sizeof address.sun_path - 1);
+  const Proceed is_starting = each_second([&]() -> Status {
+    ASSIGN_OR_RETURN(const auto now, transfer(operation));
+    return is_over(now) ? outcome_of(now) : proceed();
+  });
+  for (;;) {
+    UniqueFd socket{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+    set_channel_timeouts(socket.get());
+    if (::connect(socket.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0)
+      return socket;
+    if (const Status waits = is_starting(); !waits) {
+      static_cast<void>(transfer(operation, /*cancels=*/true));
+      return std::unexpected(waits.error());
+    }
+    std::this_thread::sleep_for(kMoverPoll);
+  }
+}
+
+Status MoveClient::send(const v1::RoundOffer& offer, const Proceed& proceed,
+                        const std::function<Status(Channel&)>& consume) {
+  ASSIGN_OR_RETURN(auto socket,
+                   open_stream(v1::OPERATION_SEND, offer.name(), offer.stream(), proceed));
+  Status consumed;
+  {
+    SocketChannel from{std::move(socket)};
+    consumed = consume(from);
+  }
+  ASSIGN_OR_RETURN(const auto ended,
+                   await_end(v1::OPERATION_SEND, [&consumed] { return consumed; }));
+  const bool was_interrupted =
+      !ended.has_error() || ended.error().message().ends_with("was interrupted");
+  return !consumed && was_interrupted ? consumed : outcome_of(ended);
+}
+
+v1::RoundRequest MoveClient::request(const v1::MoveState& target) {
+  v1::RoundRequest request;
+  *request.mutable_checkpoint() = target.checkpoint();
+  request.set_alignment(target.alignment());
+  return request;
+}
+
+Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_second,
+                           Channel& from,
+                           const std::function<Status(const v1::Progress&)>& report) {
+  const auto usable_state = [this]() -> Result<v1::MoveState> {
+    auto target = state();
+    if (!target || target->pool_problem().empty()) return target;
+    return fail(Code::kResourceExhausted, "{}", target->pool_problem());
+  };
+  ASSIGN_OR_RETURN(const auto target, usable_state());
+  RETURN_IF_ERROR(check_fits(target, offer));
+  ASSIGN_OR_RETURN(auto at, start_of(target.checkpoint(), offer));
+  // No other round can follow the last one, and a pod waits for it.
+  if (!offer.last() || !target.checkpoint().partial().empty() ||
+      at.base() != target.checkpoint().base())
+    RETURN_IF_ERROR(save(at));
+  v1::Stream stream = offer.stream();
+  stream.set_size_bytes(offer.size_bytes());
+  stream.set_alignment(target.alignment());
+  stream.set_check(check_after(at.rounds(), offer.last()));
+  stream.set_bytes_per_second(bytes_per_second);
+
+  auto saved_at = MoveClock::now();
+  const auto save_position = [&](const v1::Transfer& now) {
+    saved_at = MoveClock::now();
+    if (now.position() <= at.position()) return Status{};
+    at.set_position(now.position());
+    return save(at);
+  };
+  ASSIGN_OR_RETURN(auto socket, open_stream(v1::OPERATION_RECEIVE, volume_.name, stream,
+                                            [&] { return report({}); }));
+  const Proceed proceed = each_second([&]() -> Status {
+    ASSIGN_OR_RETURN(const auto now, transfer(v1::OPERATION_RECEIVE));
+    if (MoveClock::now() - saved_at > kCheckpointInterval) RETURN_IF_ERROR(save_position(now));
+    RETURN_IF_ERROR(usable_state());
+    return report(now.progress());
+  });
+  Status relayed;
+  {
+    SocketChannel to{std::move(socket)};
+    relayed = relay(from, to, proceed);
+  }
+  ASSIGN_OR_RETURN(const auto ended, await_end(v1::OPERATION_RECEIVE, proceed));
+  if (ended.phase() != v1::PHASE_SUCCEEDED) {
+    RETURN_IF_ERROR(ended.error().code() == "VerificationFailed" ? save({}) : save_position(ended));
+    RETURN_IF_ERROR(proceed());
+    return relayed || relayed.error().code == Code::kOutOfRange ? outcome_of(ended) : relayed;
+  }
+  v1::UpdateMoveRequest done;
+  if (offer.last()) {
+    *done.mutable_complete() = offer.content();
+  } else {
+    done.mutable_checkpoint()->set_rounds(at.rounds() + 1);
+    done.mutable_checkpoint()->set_base(offer.name());
+  }
+  return update(std::move(done));
+}
+
+}  // namespace lvmd::client

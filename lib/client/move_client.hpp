@@ -1,0 +1,97 @@
+// The steps of a move at its source and at its target (ADR 59).
+//
+// Before each round the target makes a request(), and the source makes an offer(). If the offer
+// names an LV, the caller connects send() with receive(). All state is in the tags of the volumes,
+// so every step can be repeated after a crash.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+
+#include "lib/base/unique_fd.hpp"
+#include "lib/client/connection.hpp"
+#include "lvmd/v1/move.pb.h"
+
+namespace lvmd::client {
+
+// After the full copy, the verification, and the writes during that, each round is short.
+inline constexpr std::uint32_t kRoundsUntilSynced = 3;
+// The time between the beginnings of the rounds that follow.
+inline constexpr std::chrono::seconds kRoundInterval{30};
+
+// A stream of bytes. Both functions return 0 if nothing has happened for a second, and OutOfRange
+// at the end of the stream. After 0, write() must get the same bytes again.
+class Channel {
+ public:
+  Channel() = default;
+  Channel(const Channel&) = delete;
+  Channel& operator=(const Channel&) = delete;
+  virtual ~Channel() = default;
+
+  [[nodiscard]] virtual Result<std::size_t> read(std::span<char> bytes) = 0;
+  [[nodiscard]] virtual Result<std::size_t> write(std::span<const char> bytes) = 0;
+};
+
+// Makes the blocking calls on a socket return after a second, as a Channel needs.
+void set_channel_timeouts(int socket);
+
+// Called at least once a second during a wait. An error ends the wait.
+using Proceed = std::function<Status()>;
+
+// Copies all bytes until `from` ends.
+[[nodiscard]] Status relay(Channel& from, Channel& to, const Proceed& proceed);
+
+// Returns FailedPrecondition, with the reason, if the target cannot hold the source of the offer.
+[[nodiscard]] Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer);
+
+// One volume of a move. Not thread-safe. Errors are those of lvmd, unless a function says
+// otherwise.
+class MoveClient {
+ public:
+  // `lvmd` must outlive the object. `id` names the move in the tags of both volumes.
+  MoveClient(Connection& lvmd, VolumeName volume, std::string id)
+      : lvmd_(lvmd), volume_(std::move(volume)), id_(std::move(id)) {}
+
+  [[nodiscard]] Result<v1::MoveState> state();
+  [[nodiscard]] Status rename(const std::string& name);
+
+  // The source.
+
+  [[nodiscard]] Status set_seal(v1::UpdateMoveRequest::Seal seal);
+  [[nodiscard]] Status remove_snapshots();
+
+  // Offers the rest of an interrupted round, the sealed volume, or a new snapshot if `is_due`.
+  // Removes the snapshots that no round needs any more. `request` is untrusted.
+  [[nodiscard]] Result<v1::RoundOffer> offer(const v1::RoundRequest& request, bool is_due,
+                                             std::uint64_t bytes_per_second);
+
+  // Starts the sender, and passes its stream to `consume`. Also returns the sender's failure.
+  [[nodiscard]] Status send(const v1::RoundOffer& offer, const Proceed& proceed,
+                            const std::function<Status(Channel&)>& consume);
+
+  // The target.
+
+  [[nodiscard]] static v1::RoundRequest request(const v1::MoveState& target);
+
+  // Writes the round, and records how far it has come, also after a failure. After the last round
+  // the target is complete. `offer` is untrusted. Calls `report` about once a second.
+  [[nodiscard]] Status receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_second,
+                               Channel& from,
+                               const std::function<Status(const v1::Progress&)>& report);
+
+ private:
+  [[nodiscard]] Status update(v1::UpdateMoveRequest request);
+  [[nodiscard]] Status save(const v1::Checkpoint& checkpoint);
+  [[nodiscard]] Status remove_snapshot(const std::string& name);
+  [[nodiscard]] Result<v1::Transfer> transfer(v1::Operation operation, bool cancels = false);
+  [[nodiscard]] Result<v1::Transfer> await_end(v1::Operation operation, const Proceed& proceed);
+  [[nodiscard]] Result<UniqueFd> open_stream(v1::Operation operation, const std::string& name,
+                                             const v1::Stream& stream, const Proceed& proceed);
+
+  Connection& lvmd_;
+  VolumeName volume_;
+  std::string id_;
+};
+
+}  // namespace lvmd::client
