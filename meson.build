@@ -50,6 +50,7 @@ cli_dep = dependency('CLI11')
 json_dep = dependency('nlohmann_json')
 curl_dep = dependency('libcurl')
 crypto_dep = dependency('libcrypto')
+ssl_dep = dependency('libssl')
 prometheus_dep = dependency('prometheus-cpp-core')
 threads_dep = dependency('threads')
 

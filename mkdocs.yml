@@ -30,6 +30,7 @@ nav:
           - guides/backup-claims.md
           - guides/storage-classes.md
           - guides/drain-node.md
+          - guides/move-claims.md
           - guides/lost-node.md
           - guides/recover-cluster.md
           - guides/plain-manifests.md

@@ -1,5 +1,6 @@
 # Modules in the order of their dependencies (docs/internals/modules.md).
 subdir('service')
 subdir('kube')
+subdir('moves')
 subdir('schedule')
 subdir('app')

@@ -52,6 +52,7 @@ CommandLine::CommandLine() {
   add_host_commands();
   add_disk_commands();
   add_volume_commands();
+  add_move_commands();
   add_backup_commands();
   CLI::App& completion =
       command(app_, "completion", "print the completion script for a shell", &print_completion);
@@ -218,14 +219,6 @@ void CommandLine::add_volume_commands() {
   revert.add_option("SNAPSHOT", options_.name, "a snapshot of the volume")->required();
   add_yes(revert);
   add_force(revert);
-  CLI::App& move = command(app_, "move", "move a volume to another device class", &move_volume);
-  add_volume(move);
-  add_class(move, "the new device class");
-  move.add_option("--rate-limit", options_.moves.rate_limit, "bytes a second, or unlimited")
-      ->type_name("LIMIT")
-      ->capture_default_str();
-  move.add_flag("--cancel", options_.moves.cancels, "remove the copy")->excludes("--class");
-  move.add_flag("--force", options_.force, "make an old copy writable again")->needs("--cancel");
   CLI::App& remove = command(app_, "remove", "remove a volume and its data", &remove_volume);
   add_volume(remove);
   add_yes(remove);

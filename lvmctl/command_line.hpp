@@ -35,6 +35,7 @@ class CommandLine {
   void add_setup();
   void add_disk_commands();
   void add_volume_commands();
+  void add_move_commands();
   void add_backup_commands();
   void add_export_commands(CLI::App& backup);
 

@@ -52,6 +52,10 @@ struct ExportOptions {
 struct MoveOptions {
   std::string rate_limit = "100Mi";
   bool cancels = false;
+  // For retire-node.
+  std::string node;
+  std::vector<std::string> targets;
+  std::string kubeconfig;
 };
 
 // The command line. A command reads only the members for which it has an argument.
@@ -122,6 +126,7 @@ struct Options {
 [[nodiscard]] Status clone_volume(const Options& options);
 [[nodiscard]] Status revert_volume(const Options& options);
 [[nodiscard]] Status move_volume(const Options& options);
+[[nodiscard]] Status retire_node(const Options& options);
 [[nodiscard]] Status remove_volume(const Options& options);
 [[nodiscard]] Status mount_volume(const Options& options);
 [[nodiscard]] Status unmount_volume(const Options& options);
@@ -137,5 +142,8 @@ struct Options {
 
 [[nodiscard]] Status export_volumes(const Options& options);
 [[nodiscard]] Status export_backups(const Options& options);
+
+// Returns the bytes a second of --rate-limit, or 0 for "unlimited".
+[[nodiscard]] Result<std::uint64_t> parse_rate_limit(const std::string& text);
 
 }  // namespace lvmd::ctl

@@ -29,6 +29,9 @@ lvmctl = static_library(
   'plan.cpp',
   'repair.cpp',
   'repository.cpp',
+  'retire_node.cpp',
+  'retirement.cpp',
+  'scheduling.cpp',
   'setup.cpp',
   'setup_storage.cpp',
   'status.cpp',
@@ -43,6 +46,7 @@ lvmctl_dep = declare_dependency(link_with: lvmctl, dependencies: lvmctl_deps)
 executable(
   'lvmctl',
   'command_line.cpp',
+  'command_line_moves.cpp',
   'completion.cpp',
   'main.cpp',
   cpp_args: lvmctl_args,

@@ -234,6 +234,23 @@ Status complete_move(Daemon& daemon, const Options& options, const client::Volum
                       : fmt::format("`lvmctl remove {}` removes the old copy.", old_name)));
 }
 
+// The source was removed, or an earlier command has ended between the two renames.
+Status end_without_source(Daemon& daemon, const Options& options, const Volume& target,
+                          const std::string& name) {
+  const bool is_complete = target.status.restore().empty();
+  if (is_complete && !options.moves.cancels)
+    return complete_move(daemon, options, target.key(), name, "");
+  if (is_complete)
+    return fail(Code::kFailedPrecondition,
+                "it is too late to cancel the move: run `lvmctl move {} --class {}` to complete it",
+                name, target.status.device_class());
+  return fail(Code::kNotFound,
+              "there is no volume {}: `lvmctl remove {}` removes its incomplete copy", name,
+              target.name());
+}
+
+}  // namespace
+
 Result<std::uint64_t> parse_rate_limit(const std::string& text) {
   if (text == "unlimited") return 0;
   const auto rate = parse_size("--rate-limit", text);
@@ -242,8 +259,6 @@ Result<std::uint64_t> parse_rate_limit(const std::string& text) {
                 text);
   return rate;
 }
-
-}  // namespace
 
 Status move_volume(const Options& options) {
   if (options.device_class.empty() && !options.moves.cancels)
@@ -261,24 +276,22 @@ Status move_volume(const Options& options) {
   std::optional<Volume> target;
   if (auto found = find_volume(node, id, "")) target = *std::move(found);
   const auto source = find_volume(node, options.volume, "");
-  // An earlier command has ended between the two renames.
-  if (!source && source.error().code == Code::kNotFound && target &&
-      target->status.restore().empty())
-    return complete_move(daemon, options, target->key(), name, "");
+  if (!source && source.error().code == Code::kNotFound && target)
+    return end_without_source(daemon, options, *target, name);
   RETURN_IF_ERROR(source);
+  // The id must name one volume of the host.
+  if (!find_volume(node, name, "") && (target || !options.moves.cancels))
+    return fail(Code::kFailedPrecondition,
+                "several volume groups have a volume {}: rename one with lvrename", name);
   if (options.moves.cancels) return cancel_move(daemon, options, *source, target);
   if (!source->status.claim().empty() || !source->status.owner().empty())
     return fail(Code::kFailedPrecondition,
-                "volume {} belongs to a claim or a LogicalVolume object, which names its class, so "
-                "it cannot move",
+                "volume {} belongs to a claim or a LogicalVolume object, which names its class: "
+                "move a claim with a VolumeMove (docs/guides/move-claims.md)",
                 source->name());
   if (!source->status.managed())
     return fail(Code::kFailedPrecondition, "lvmd did not create {}, so it does not move it",
                 source->path());
-  // The id must name one volume of the host.
-  if (!find_volume(node, name, ""))
-    return fail(Code::kFailedPrecondition,
-                "several volume groups have a volume {}: rename one with lvrename", name);
 
   const auto state = client::MoveClient{daemon.connection(), source->key(), id}.state();
   if (!state && state.error().code == Code::kUnimplemented)

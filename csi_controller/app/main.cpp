@@ -68,10 +68,15 @@ Status run_once(const Options& options, const Schedule& schedule) {
 Status run(const Options& options, const sigset_t& signals) {
   ASSIGN_OR_RETURN(const auto access, access_of(options));
   const Driver& driver = options.controller.driver;
-  ASSIGN_OR_RETURN(const auto store, controller::open_object_store(access, driver));
+  ASSIGN_OR_RETURN(auto stop_moves, kube::StopSignal::open());
+  MoveRunner moves{access, driver, std::move(stop_moves)};
+  ASSIGN_OR_RETURN(const auto store,
+                   controller::open_object_store(access, driver, [&moves](const std::string& name) {
+                     moves.volume_changed(name);
+                   }));
   ASSIGN_OR_RETURN(auto stop_reading, kube::StopSignal::open());
   const BackupAges ages{access, std::move(stop_reading), options.schedules};
-  Metrics metrics{&ages};
+  Metrics metrics{&ages, options.runs_moves ? &moves : nullptr};
   CallRunner runner{
       [&metrics](std::string_view method, Code code, std::chrono::nanoseconds duration) {
         metrics.call_ended(method, code, duration);
@@ -85,6 +90,9 @@ Status run(const Options& options, const sigset_t& signals) {
                           options.csi_socket));
   const std::jthread cleanup{
       [&](const std::stop_token& stop) { NodeCleanup{*store, options.cleanup}.run(stop); }};
+  const std::jthread mover{[&](const std::stop_token& stop) {
+    if (options.runs_moves) moves.run(*store, stop);
+  }};
   int signal = 0;
   sigwait(&signals, &signal);
   log::notice("stopping");

@@ -1,5 +1,6 @@
 controller_app_deps = [
   controller_kube_dep,
+  controller_moves_dep,
   controller_schedule_dep,
   http_dep,
   cli_dep,

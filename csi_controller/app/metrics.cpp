@@ -39,10 +39,32 @@ void add_ages(std::vector<prometheus::MetricFamily>& families, const BackupAges&
   families.push_back(std::move(family));
 }
 
+// [C-MOVE-7]
+void add_moves(std::vector<prometheus::MetricFamily>& families, const MoveRunner& runner) {
+  prometheus::MetricFamily phases =
+      gauge("lvmd_csi_controller_moves", "Number of VolumeMoves, by phase.");
+  prometheus::MetricFamily stalled =
+      gauge("lvmd_csi_controller_move_stalled_seconds",
+            "Time since a VolumeMove that should advance has last done so.");
+  std::map<MovePhase, std::size_t> counts;
+  for (const auto& [name, move] : runner.summaries()) {
+    ++counts[move.phase];
+    if (!move.last_progress) continue;
+    const auto seconds = std::max<std::int64_t>(std::time(nullptr) - *move.last_progress, 0);
+    add(stalled, static_cast<std::size_t>(seconds)).label = {
+        {.name = "volume_move", .value = name}};
+  }
+  for (const auto& [phase, name] : kMovePhases)
+    add(phases, counts[phase]).label = {{.name = "phase", .value = std::string{name}}};
+  families.push_back(std::move(phases));
+  families.push_back(std::move(stalled));
+}
+
 }  // namespace
 
-Metrics::Metrics(const BackupAges* ages)
+Metrics::Metrics(const BackupAges* ages, const MoveRunner* moves)
     : ages_(ages),
+      moves_(moves),
       calls_(prometheus::BuildCounter()
                  .Name("lvmd_csi_controller_calls_total")
                  .Help("Calls from the CSI sidecars, by method and result.")
@@ -78,6 +100,7 @@ std::string Metrics::text(const ObjectStore& store) const {
   add(ready, store.is_ready() ? 1 : 0);
   families.push_back(std::move(ready));
   if (ages_ != nullptr && !ages_->schedules().empty()) add_ages(families, *ages_);
+  if (moves_ != nullptr) add_moves(families, *moves_);
   return prometheus::TextSerializer{}.Serialize(families);
 }
 

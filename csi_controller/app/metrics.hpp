@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "csi_controller/moves/move_runner.hpp"
 #include "csi_controller/schedule/backup_ages.hpp"
 #include "csi_controller/service/object_store.hpp"
 #include "lib/base/error.hpp"
@@ -18,11 +19,11 @@
 
 namespace lvmd::controller {
 
-// Thread-safe. No label contains an object name, so the number of series is bounded.
+// Thread-safe. Only scheduled claims and running moves have series of their own.
 class Metrics {
  public:
-  // `ages` may be null, and must otherwise outlive the object.
-  explicit Metrics(const BackupAges* ages = nullptr);
+  // Each argument may be null, and must otherwise outlive the object.
+  explicit Metrics(const BackupAges* ages = nullptr, const MoveRunner* moves = nullptr);
 
   void call_ended(std::string_view method, Code code, std::chrono::nanoseconds duration);
 
@@ -31,6 +32,7 @@ class Metrics {
 
  private:
   const BackupAges* ages_;
+  const MoveRunner* moves_;
   prometheus::Registry registry_;
   prometheus::Family<prometheus::Counter>& calls_;
   prometheus::Family<prometheus::Histogram>& seconds_;

@@ -82,6 +82,7 @@ void declare(CLI::App& app, Options& options, std::string& log_level) {
   app.add_flag("--delete-claims-of-deleted-nodes", options.cleanup.deletes_claims,
                "after that time, also delete the node's claims, unless their volumes have the "
                "reclaim policy Retain");
+  app.add_flag("--moves", options.runs_moves, "carry out VolumeMove objects");
   app.add_option("--listen-address", options.listen_address,
                  "the address for probes and metrics; default: none")
       ->type_name("[HOST]:PORT");

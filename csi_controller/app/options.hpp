@@ -18,6 +18,7 @@ struct Options {
   std::string csi_socket = "/csi/csi.sock";
   ControllerOptions controller{};
   CleanupOptions cleanup{};
+  bool runs_moves = false;
   // The schedules whose backups the metrics describe.
   std::vector<Schedule> schedules{};
   // If set, the program runs this schedule once, and does nothing else.

@@ -36,12 +36,20 @@ std::string VolumesHandler::path() const { return kube::volumes_path(group_); }
 Status VolumesHandler::put(const json& object) {
   ASSIGN_OR_RETURN(const auto volume, kube::object_from_json(group_, object));
   feed_.put(volume);
+  tell_listener(object);
   return {};
 }
 
 Status VolumesHandler::erase(const json& object) {
   feed_.erase(object_name_of(object));
+  tell_listener(object);
   return {};
+}
+
+void VolumesHandler::tell_listener(const json& object) const {
+  const json& spec = member(object, "spec");
+  if (listener_ && (spec.contains("moveTo") || spec.contains("moveFrom")))
+    listener_(object_name_of(object));
 }
 
 std::string NodesHandler::path() const { return std::string{kube::kNodesPath}; }

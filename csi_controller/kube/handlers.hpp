@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "csi_controller/kube/kube_object_store.hpp"
 #include "csi_controller/service/driver.hpp"
 #include "csi_controller/service/node_cache.hpp"
 #include "csi_controller/service/object_feed.hpp"
@@ -17,7 +18,8 @@ namespace lvmd::controller {
 class VolumesHandler final : public kube::ResourceHandler {
  public:
   // `feed` must outlive the handler.
-  VolumesHandler(api::Group group, ObjectFeed& feed) : group_(group), feed_(feed) {}
+  VolumesHandler(api::Group group, ObjectFeed& feed, MoveListener listener = {})
+      : group_(group), feed_(feed), listener_(std::move(listener)) {}
 
   [[nodiscard]] std::string name() const override;
   [[nodiscard]] std::string path() const override;
@@ -29,8 +31,11 @@ class VolumesHandler final : public kube::ResourceHandler {
   [[nodiscard]] Status erase(const nlohmann::json& object) override;
 
  private:
+  void tell_listener(const nlohmann::json& object) const;
+
   const api::Group group_;
   ObjectFeed& feed_;
+  const MoveListener listener_;
 };
 
 // Caches the Nodes with their topology label and the free capacity from their annotations

@@ -89,11 +89,12 @@ Error to_store_error(Error error) {
 
 class KubeObjectStore final : public ObjectStore {
  public:
-  KubeObjectStore(const KubeOptions& options, const Driver& driver, StopSignal stop)
+  KubeObjectStore(const KubeOptions& options, const Driver& driver, StopSignal stop,
+                  MoveListener listener)
       : driver_(driver),
         stop_(std::move(stop)),
         requests_(options, stop_.fd()),
-        volumes_(driver.group(), feed_),
+        volumes_(driver.group(), feed_, std::move(listener)),
         nodes_(driver, node_cache_),
         persistent_volumes_(driver, *this, protector_, stop_.fd()),
         volumes_reflector_(options, volumes_, stop_.fd()),
@@ -232,6 +233,11 @@ class KubeObjectStore final : public ObjectStore {
     return {};
   }
 
+  Status set_node(const LogicalVolume& object, const std::string& node) override {
+    RETURN_IF_ERROR(patch(object, node_patch(object, node)));
+    return {};
+  }
+
   Result<LogicalVolume> set_metadata(const LogicalVolume& object,
                                      const MetadataChange& change) override {
     return patch(object, metadata_patch(object, change));
@@ -359,9 +365,10 @@ class KubeObjectStore final : public ObjectStore {
 }  // namespace
 
 Result<std::unique_ptr<ObjectStore>> open_object_store(const KubeOptions& options,
-                                                       const Driver& driver) {
+                                                       const Driver& driver,
+                                                       MoveListener listener) {
   ASSIGN_OR_RETURN(auto stop, StopSignal::open());
-  return std::make_unique<KubeObjectStore>(options, driver, std::move(stop));
+  return std::make_unique<KubeObjectStore>(options, driver, std::move(stop), std::move(listener));
 }
 
 }  // namespace lvmd::controller

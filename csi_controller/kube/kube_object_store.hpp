@@ -3,6 +3,7 @@
 // docs/internals/reconciler.md.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "csi_controller/service/driver.hpp"
@@ -12,9 +13,13 @@
 
 namespace lvmd::controller {
 
+// Gets the name of each changed or deleted LogicalVolume that is the source or the target of a
+// move.
+using MoveListener = std::function<void(const std::string&)>;
+
 // Starts to list and watch in the background, and retries while the API server is unavailable.
 // Also runs a Protector.
 [[nodiscard]] Result<std::unique_ptr<ObjectStore>> open_object_store(
-    const kube::KubeOptions& options, const Driver& driver);
+    const kube::KubeOptions& options, const Driver& driver, MoveListener listener = {});
 
 }  // namespace lvmd::controller

@@ -32,7 +32,15 @@ std::string new_object_body(const NewObject& object) {
   for (const AttributeKind& kind : kAttributeKinds)
     if (const std::string& text = object.spec.attributes.*kind.member; !text.empty())
       spec[kind.field] = text;
-  return to_body({{"apiVersion", fmt::format("{}/{}", to_string(object.key.group), api::kVersion)},
+  const std::string version = fmt::format("{}/{}", to_string(object.key.group), api::kVersion);
+  if (!object.spec.move_from.empty()) spec["moveFrom"] = object.spec.move_from;
+  // Only the source of a full copy begins with this field. It must not outlive its target.
+  if (const auto& to = object.spec.move_to) {
+    spec["moveTo"] = kube::to_json(*to);
+    metadata["ownerReferences"][0] = {
+        {"apiVersion", version}, {"kind", api::kKind}, {"name", to->name}, {"uid", to->volume_id}};
+  }
+  return to_body({{"apiVersion", version},
                   {"kind", api::kKind},
                   {"metadata", std::move(metadata)},
                   {"spec", std::move(spec)}});
@@ -49,6 +57,11 @@ std::string size_patch(const LogicalVolume& object, api::Quantity size,
 std::string limits_patch(const LogicalVolume& object, const std::string& limits) {
   return to_body({{"metadata", {{"resourceVersion", object.resource_version}}},
                   {"spec", {{"ioLimits", limits}}}});
+}
+
+std::string node_patch(const LogicalVolume& object, const std::string& node) {
+  return to_body({{"metadata", {{"resourceVersion", object.resource_version}}},
+                  {"spec", {{"nodeName", node}}}});
 }
 
 std::string removal_body(const LogicalVolume& object, DeleteMode removal) {

@@ -23,8 +23,9 @@ inline constexpr const char* kPersistentVolumesPath = "/api/v1/persistentvolumes
 [[nodiscard]] std::string size_patch(const api::LogicalVolume& object, api::Quantity size,
                                      const std::string& annotation, const std::string& timestamp);
 
-// Like size_patch(), for spec.ioLimits.
+// Like size_patch(), for spec.ioLimits and spec.nodeName.
 [[nodiscard]] std::string limits_patch(const api::LogicalVolume& object, const std::string& limits);
+[[nodiscard]] std::string node_patch(const api::LogicalVolume& object, const std::string& node);
 
 // Returns the body of a DELETE. The API server responds with 409 if the preconditions fail.
 [[nodiscard]] std::string removal_body(const api::LogicalVolume& object, DeleteMode removal);

@@ -69,6 +69,13 @@ Result<LogicalVolume> await_import(ObjectStore& store, LogicalVolume object,
   return object;
 }
 
+// The target already has its size and its limits. csi-resizer repeats the call [C-MOVE-6].
+Status check_not_moving(const LogicalVolume& object) {
+  if (!object.spec.move_to) return {};
+  return fail(Code::kUnavailable, "the change follows when VolumeMove {} has ended",
+              object.spec.move_to->volume_move);
+}
+
 // Otherwise the node would keep trying, and take the space as soon as a disk is added.
 Status withdraw_size(ObjectStore& store, const LogicalVolume& object, Quantity size) {
   if (!object.status.current_size || api::parse_quantity(object.spec.size) != size) return {};
@@ -83,6 +90,7 @@ Result<LogicalVolume> request_limits(ObjectStore& store, LogicalVolume object,
         parse_io_limits("spec.ioLimits", object.spec.io_limits).value_or(IoLimits{});
     ASSIGN_OR_RETURN(const auto limits, modified(before, parameters));
     if (limits == before) return object;
+    RETURN_IF_ERROR(check_not_moving(object));
     const std::string& node = object.spec.node_name;
     RETURN_IF_ERROR(check_features(store.nodes().find(node).value_or(StorageNode{.name = node}),
                                    std::array{kIoLimitsFeature}));
@@ -104,6 +112,7 @@ RequestOutcome modification_outcome(const LogicalVolume& object) {
 Result<LogicalVolume> request_size(ObjectStore& store, LogicalVolume object, Quantity size,
                                    const Waiter& waiter) {
   for (;;) {
+    RETURN_IF_ERROR(check_not_moving(object));
     auto requested = store.set_size(object, size, time_of_request());
     if (requested || requested.error().code != Code::kAborted) return requested;
     RETURN_IF_ERROR(waiter.check("its size could not be changed"));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "csi_controller/service/changes.hpp"
+#include "csi_controller/service/full_copy.hpp"
 #include "csi_controller/service/placement.hpp"
 #include "csi_controller/service/waiter.hpp"
 #include "lib/base/log.hpp"
@@ -85,7 +86,7 @@ class Creation {
     if (object_->is_imported() || object_->lacks_volume_id) {
       if (!verdict) return wait();
       RETURN_IF_ERROR(*verdict);
-      return true;
+      return fill();
     }
     if (has_failed && is_own) return give_up(verdict->error());
     if (has_failed || (!is_own && plan_.is_misplaced(*object_))) return replace();
@@ -96,7 +97,22 @@ class Creation {
                                 "LVM extents: capacity_range.limit_bytes {} is too small",
                                 size_of(*object_).value, plan_.range.limit)
                          .because(reason::kInvalidSize));
-    return true;
+    return fill();
+  }
+
+  // The volume of a full copy is empty at first.
+  IsDone fill() {
+    if (!is_full_copy(*object_)) return true;
+    ASSIGN_OR_RETURN(const auto outcome, continue_full_copy(store_, *object_));
+    if (outcome && *outcome) return true;
+    const bool has_node = store_.nodes().find(object_->spec.node_name).has_value();
+    if (!outcome && has_node) return wait();
+    // An object that was restored without its status may have been in use.
+    ASSIGN_OR_RETURN(const auto handle, store_.recorded_handle(*object_));
+    if (!handle.empty()) return wait();
+    return give_up(
+        outcome ? outcome->error()
+                : make_error(Code::kResourceExhausted, "node {} is gone", object_->spec.node_name));
   }
 
   // Without a PersistentVolume no pod has used the volume: an older reconciler was replaced just
@@ -209,6 +225,25 @@ Status check_secret(ObjectStore& store, const VolumeRequest& request) {
       .about("parameters", *name);
 }
 
+// Returns nullopt if an ordinary clone is on the right node and in the right class.
+Result<std::optional<NewObject>> plan_full_copy(ObjectStore& store, const VolumeRequest& request,
+                                                api::Quantity size) {
+  const api::VolumeSpec& source = request.source->spec;
+  VolumeRequest blank = request;
+  blank.source.reset();
+  std::string& device_class = blank.parameters.device_class;
+  if (device_class.empty()) device_class = source.device_class;
+  const bool fits_source =
+      permits(request.permitted, source.node_name) &&
+      (!needs_first_node(store, blank) || request.permitted->front() == source.node_name);
+  if (fits_source && device_class == source.device_class) return std::nullopt;
+  ASSIGN_OR_RETURN(const auto node, place(store, blank, size));
+  for (const std::string& name : {source.node_name, node})
+    RETURN_IF_ERROR(check_features(store.nodes().find(name).value_or(StorageNode{.name = name}),
+                                   std::array{api::kMovesFeature}));
+  return as_full_copy(desired_volume(request, node, size));
+}
+
 Result<NewObject> plan_volume(ObjectStore& store, const VolumeRequest& request) {
   // Only new objects are refused. The deletion of a backup waits for restores that already exist.
   if (request.source && request.source->removal_wanted)
@@ -217,6 +252,10 @@ Result<NewObject> plan_volume(ObjectStore& store, const VolumeRequest& request) 
         .because(reason::kSourceNotFound);
   RETURN_IF_ERROR(check_secret(store, request));
   ASSIGN_OR_RETURN(const auto size, size_for(request));
+  if (!can_use_any_node(request) && request.parameters.allows_full_copy) {
+    ASSIGN_OR_RETURN(auto copy, plan_full_copy(store, request, size));
+    if (copy) return *std::move(copy);
+  }
   if (!can_use_any_node(request)) {
     const std::string& node = request.source->spec.node_name;
     if (!permits(request.permitted, node))

@@ -76,6 +76,7 @@ namespace {
 constexpr std::array<std::string_view, 2> kPrefixes{"topolvm.io/", "topolvm.cybozu.com/"};
 constexpr std::string_view kDeviceClass = "device-class";
 constexpr std::string_view kOptionClass = "lvcreate-option-class";
+constexpr std::string_view kFullCopy = "allow-full-copy";
 constexpr std::string_view kMode = "snapshotMode";
 constexpr std::string_view kOnline = "online";
 // The reconciler reads the two storage keys directly from the VolumeSnapshotClass.
@@ -83,7 +84,7 @@ constexpr std::array<std::string_view, 3> kSnapshotKeys{kMode, "snapshotStorageN
                                                         "snapshotStorageNamespace"};
 
 std::vector<std::string_view> volume_keys() {
-  std::vector keys{kDeviceClass, kOptionClass};
+  std::vector keys{kDeviceClass, kOptionClass, kFullCopy};
   for (const AttributeKind& kind : kAttributeKinds) keys.push_back(kind.parameter);
   for (const IoLimitKind& kind : kIoLimitKinds) keys.push_back(kind.parameter);
   return keys;
@@ -122,6 +123,15 @@ std::string value_or_empty(OwnParameters& parameters, std::string_view key) {
   return found == parameters.end() ? std::string{} : std::move(found->second);
 }
 
+Result<bool> boolean_in(const OwnParameters& parameters, std::string_view key) {
+  const auto found = parameters.find(key);
+  if (found == parameters.end() || found->second == "false") return false;
+  if (found->second == "true") return true;
+  return fail(Code::kInvalidArgument, "parameter {} is \"{}\": use \"true\" or \"false\"", key,
+              found->second)
+      .about("parameters", key);
+}
+
 Result<IoLimits> with_parameters(IoLimits limits, const OwnParameters& parameters) {
   for (const IoLimitKind& kind : kIoLimitKinds)
     if (const auto found = parameters.find(kind.parameter); found != parameters.end()) {
@@ -147,20 +157,21 @@ Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters)
   VolumeAttributes attributes;
   for (const AttributeKind& kind : kAttributeKinds) {
     std::string& value = attributes.*kind.member;
-    value = value_or_empty(found, kind.parameter);
-    if (!kind.is_boolean() || !found.contains(kind.parameter)) continue;
-    if (value != "true" && value != "false")
-      return fail(Code::kInvalidArgument, "parameter {} is \"{}\": use \"true\" or \"false\"",
-                  kind.parameter, value)
-          .about("parameters", kind.parameter);
-    value = value == "true" ? kind.true_value : "";
+    if (!kind.is_boolean()) {
+      value = value_or_empty(found, kind.parameter);
+      continue;
+    }
+    ASSIGN_OR_RETURN(const bool is_set, boolean_in(found, kind.parameter));
+    value = is_set ? kind.true_value : "";
   }
+  ASSIGN_OR_RETURN(const bool allows_full_copy, boolean_in(found, kFullCopy));
   ASSIGN_OR_RETURN(const auto limits, with_parameters({}, found));
   return VolumeParameters{.device_class = value_or_empty(found, kDeviceClass),
                           .lvcreate_option_class = value_or_empty(found, kOptionClass),
                           .claim = claim_in(parameters),
                           .attributes = std::move(attributes),
-                          .io_limits = limits};
+                          .io_limits = limits,
+                          .allows_full_copy = allows_full_copy};
 }
 
 std::vector<std::string_view> VolumeParameters::features() const {
@@ -294,13 +305,14 @@ Status check_source(const VolumeRequest& request) {
                 encrypted ? "encrypted" : "not encrypted")
         .about("parameters", "encrypted");
   RETURN_IF_ERROR(check_content(source_content(request), request.content));
-  if (can_use_any_node(request)) return {};
+  if (can_use_any_node(request) || request.parameters.allows_full_copy) return {};
   const std::string& requested = request.parameters.device_class;
   const std::string& existing = request.source->spec.device_class;
   if (may_be_same_class(requested, existing)) return {};
   return fail(Code::kInvalidArgument,
               "device class {} differs from the source's device class {}: a clone shares the "
-              "blocks of its source, so use a StorageClass with the class of the source",
+              "blocks of its source, so use a StorageClass with the class of the source, or with "
+              "topolvm.io/allow-full-copy",
               requested, existing)
       .about("parameters", requested)
       .with(key::kExisting, existing);
@@ -346,9 +358,10 @@ NewObject desired_snapshot(const SnapshotRequest& request) {
 Status check_matches_request(const LogicalVolume& object, const VolumeRequest& request) {
   const VolumeSpec& spec = object.spec;
   if (is_snapshot(object)) return differs(object.key, "it is a snapshot");
-  if (const std::string source = source_of(request); spec.source != source)
+  const std::string origin = spec.source + annotation_of(object, api::kCopyOfAnnotation);
+  if (const std::string source = source_of(request); origin != source)
     return differs(object.key,
-                   fmt::format("its source is {}, not {}", quoted(spec.source), quoted(source)));
+                   fmt::format("its source is {}, not {}", quoted(origin), quoted(source)));
   if (!may_be_same_class(spec.device_class, request.parameters.device_class))
     return differs(object.key, fmt::format("its device class is {}, not {}", spec.device_class,
                                            request.parameters.device_class));

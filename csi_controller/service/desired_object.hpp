@@ -51,6 +51,8 @@ struct VolumeParameters {
   std::string claim{};
   VolumeAttributes attributes{};
   IoLimits io_limits{};
+  // A clone may be on another node or in another class than its source [C-COPY-1].
+  bool allows_full_copy = false;
 
   // The features that the node must have [C-ATTR-2].
   [[nodiscard]] std::vector<std::string_view> features() const;

@@ -8,6 +8,7 @@ controller_service = static_library(
   'creation.cpp',
   'desired_object.cpp',
   'driver.cpp',
+  'full_copy.cpp',
   'identity_service.cpp',
   'node_cache.cpp',
   'node_cleanup.cpp',

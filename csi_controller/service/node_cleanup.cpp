@@ -52,7 +52,7 @@ void NodeCleanup::run_once(Time now) {
   if (due.empty()) return;
   store_.cache().for_each([&](const ObjectSummary& object) {
     const auto work = due.find(object.node);
-    if (work == due.end() || (object.snapshot && object.snapshot->is_stored)) return;
+    if (work == due.end()) return;
     if (object.is_being_deleted) {
       if (object.has_finalizer) work->second.to_release.push_back(object.name);
     } else if (deletes_claims && (!object.snapshot || !object.is_created) &&
@@ -98,13 +98,26 @@ void NodeCleanup::clean_up(const std::string& node, const Work& work, Time now) 
 
 Status NodeCleanup::release(const std::string& node, const std::string& name) {
   ASSIGN_OR_RETURN(const auto object, store_.read(name));
-  if (object.spec.node_name != node || !object.removal_wanted || !object.has_finalizer ||
-      (is_snapshot(object) && api::is_backed_up(object)))
-    return {};
+  if (object.spec.node_name != node || !object.removal_wanted || !object.has_finalizer) return {};
+  if (is_snapshot(object) && api::is_backed_up(object)) return hand_over(object);
   RETURN_IF_ERROR(store_.remove_finalizer(object));
   log::notice(fmt::format(
       "released LogicalVolume {} of the deleted node {}; if the node returns, it keeps the LV {}",
       name, node, object.volume_id()));
+  return {};
+}
+
+// Any reconciler can delete a backup. The choice varies, so that one broken node holds up few.
+Status NodeCleanup::hand_over(const api::LogicalVolume& object) {
+  std::vector<std::string> nodes;
+  store_.nodes().for_each([&nodes](const StorageNode& node) {
+    if (!node.capacities.empty()) nodes.push_back(node.name);
+  });
+  if (nodes.empty()) return {};
+  const std::string& node = nodes[std::hash<std::string>{}(object.uid) % nodes.size()];
+  RETURN_IF_ERROR(store_.set_node(object, node));
+  log::notice(fmt::format("node {} deletes the backup of LogicalVolume {} for the deleted node {}",
+                          node, object.key.name, object.spec.node_name));
   return {};
 }
 

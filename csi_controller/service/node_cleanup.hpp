@@ -47,6 +47,7 @@ class NodeCleanup {
                                        const std::map<std::string, NodeUse>& uses, Time now);
   void clean_up(const std::string& node, const Work& work, Time now);
   [[nodiscard]] Status release(const std::string& node, const std::string& name);
+  [[nodiscard]] Status hand_over(const api::LogicalVolume& object);
   [[nodiscard]] Status delete_volume(const std::string& node, const std::string& name);
 
   ObjectStore& store_;

@@ -109,6 +109,10 @@ class ObjectStore {
   [[nodiscard]] virtual Result<api::LogicalVolume> set_io_limits(const api::LogicalVolume& object,
                                                                  const std::string& limits) = 0;
 
+  // Sets spec.nodeName, which only a stored snapshot permits. Fails like set_size().
+  [[nodiscard]] virtual Status set_node(const api::LogicalVolume& object,
+                                        const std::string& node) = 0;
+
   // Deletes the object. Returns it while finalizers keep it, and nullopt once it is gone. Returns
   // NotFound if it was already gone, and Aborted if the precondition fails.
   [[nodiscard]] virtual Result<ObjectOrDeleted> remove(const api::LogicalVolume& object,

@@ -50,8 +50,9 @@ Status check_features(const StorageNode& node, Features features) {
     if (std::ranges::count(node.features, name) == 0)
       return fail(
           Code::kFailedPrecondition,
-          "node {} does not advertise the feature {}: upgrade lvmd and lvmd-reconciler there",
-          node.name, name);
+          "node {} does not advertise the feature {}: upgrade lvmd and lvmd-reconciler there{}",
+          node.name, name,
+          name == api::kMovesFeature ? ", and set the chart's value moves.enabled" : "");
   return {};
 }
 

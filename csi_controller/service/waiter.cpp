@@ -111,6 +111,11 @@ std::string describe_pending_condition(const LogicalVolume& object) {
         condition.status != api::kTrue)
       return fmt::format("{} is {} ({}): {}", condition.type, condition.status, condition.reason,
                          condition.message);
+  if (const api::MoveStatus& copy = object.status.move;
+      !object.spec.move_from.empty() && has_volume(object) && !object.removal_wanted &&
+      copy.state != api::MoveState::kComplete)
+    return fmt::format("its full copy has {} of {} bytes. {}", copy.done_bytes, copy.total_bytes,
+                       copy.message);
   return fmt::format("the reconciler of node {} has reported nothing", object.spec.node_name);
 }
 

@@ -14,6 +14,7 @@
 
 #include "lib/api/condition.hpp"
 #include "lib/api/csi_status.hpp"
+#include "lib/api/move.hpp"
 #include "lib/api/quantity.hpp"
 #include "lib/api/snapshot_class.hpp"
 #include "lib/api/transfer.hpp"
@@ -82,6 +83,9 @@ struct VolumeSpec {
   VolumeAttributes attributes{};  // [R-ATTR-1]
   // As parse_io_limits() reads it. Empty means unlimited [R-ATTR-2].
   std::string io_limits{};
+  // The name of the object whose data fills this volume, and the reverse [R-MOVE-1].
+  std::string move_from{};
+  std::optional<MoveTo> move_to{};
   // Only in the directory store.
   std::optional<BackupSpec> backup{};
   std::optional<RestoreSpec> restore_from{};
@@ -105,6 +109,7 @@ struct VolumeStatus {
   std::optional<SnapshotStatus> snapshot{};
   // Unset if lvmd's CSI driver is disabled or has reported nothing yet [R-CSI-2].
   std::optional<CsiStatus> csi{};
+  MoveStatus move{};
 
   friend bool operator==(const VolumeStatus&, const VolumeStatus&) = default;
 };
@@ -187,6 +192,14 @@ inline constexpr const char* kContentAnnotation = "lvmd.io/volume-content";
 // online snapshot. ListSnapshots needs them after the source is deleted.
 inline constexpr const char* kSourceVolumeAnnotation = "lvmd.io/source-volume";
 inline constexpr const char* kSnapshotModeAnnotation = "lvmd.io/snapshot-mode";
+
+// On a full copy: the name of the object that CreateVolume named as the source [C-COPY-1].
+inline constexpr const char* kCopyOfAnnotation = "lvmd.io/copy-of";
+
+// Returns status.move if it describes the move `id`, and an empty status otherwise.
+[[nodiscard]] inline MoveStatus move_status(const LogicalVolume& volume, std::string_view id) {
+  return volume.status.move.id == id ? volume.status.move : MoveStatus{};
+}
 
 // Both return an empty string if the object has no such key.
 [[nodiscard]] std::string annotation_of(const LogicalVolume& volume, std::string_view key);

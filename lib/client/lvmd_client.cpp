@@ -125,8 +125,9 @@ Result<Response> needing(std::string_view feature, const Result<Response>& calle
 
 class LvmdClient final : public VolumeService {
  public:
-  LvmdClient(const std::string& socket_path, std::chrono::milliseconds timeout)
-      : lvmd_(socket_path, timeout),
+  LvmdClient(const std::string& socket_path, std::chrono::milliseconds timeout, bool offers_moves)
+      : offers_moves_(offers_moves),
+        lvmd_(socket_path, timeout),
         volumes_(lvmd_.stub<proto::LVService>()),
         groups_(lvmd_.stub<proto::VGService>()),
         owners_(lvmd_.stub<v1::OwnerService>()),
@@ -288,9 +289,11 @@ class LvmdClient final : public VolumeService {
   Result<std::set<std::string>> features() {
     const auto node = lvmd_.call(*lvmd_.stub<v1::StatusService>(),
                                  &v1::StatusService::Stub::GetStatus, v1::GetStatusRequest{});
-    if (node) return std::set<std::string>{node->features().begin(), node->features().end()};
-    if (node.error().code == Code::kUnimplemented) return std::set<std::string>{};
-    return std::unexpected(node.error());
+    if (!node && node.error().code == Code::kUnimplemented) return std::set<std::string>{};
+    RETURN_IF_ERROR(node);
+    std::set<std::string> names{node->features().begin(), node->features().end()};
+    if (offers_moves_ && node->moves()) names.emplace(kMovesFeature);
+    return names;
   }
 
   // Returns nullopt if lvmd has no OwnerService.
@@ -337,6 +340,7 @@ class LvmdClient final : public VolumeService {
     return group;
   }
 
+  const bool offers_moves_;
   Connection lvmd_;
   std::unique_ptr<Volumes> volumes_;
   std::unique_ptr<Groups> groups_;
@@ -347,51 +351,9 @@ class LvmdClient final : public VolumeService {
 }  // namespace
 
 std::unique_ptr<VolumeService> make_lvmd_client(const std::string& socket_path,
-                                                std::chrono::milliseconds timeout) {
-  return std::make_unique<LvmdClient>(socket_path, timeout);
-}
-
-namespace {
-
-VolumeUses to_uses(const v1::VolumesInUse& message) {
-  VolumeUses uses{.csi_driver = message.csi_driver()};
-  for (const v1::VolumeInUse& volume : message.volumes()) {
-    // The name is the volume ID of one object. If two volume groups have it, the CSI driver refuses
-    // both.
-    VolumeUse& use = uses.volumes[volume.name()];
-    use.staged = use.staged || volume.staged();
-    use.publications += volume.publications();
-    for (const v1::FailedCall& failure : volume.failures())
-      use.failures.push_back(
-          {.call = failure.call(), .reason = failure.reason(), .message = failure.message()});
-  }
-  return uses;
-}
-
-class VolumeUseClient final : public VolumeUseService {
- public:
-  explicit VolumeUseClient(const std::string& socket_path)
-      : lvmd_(socket_path, kCallTimeout), mounts_(lvmd_.stub<v1::MountService>()) {}
-
-  Status watch(const Callback& callback) override {
-    return lvmd_.watch_stream<v1::VolumesInUse>(
-        [&](grpc::ClientContext& context) {
-          return mounts_->Watch(&context, v1::WatchMountsRequest{});
-        },
-        [&](const v1::VolumesInUse& message) { callback(to_uses(message)); });
-  }
-
-  void stop() override { lvmd_.cancel_all(); }
-
- private:
-  Connection lvmd_;
-  std::unique_ptr<v1::MountService::Stub> mounts_;
-};
-
-}  // namespace
-
-std::unique_ptr<VolumeUseService> make_volume_use_client(const std::string& socket_path) {
-  return std::make_unique<VolumeUseClient>(socket_path);
+                                                std::chrono::milliseconds timeout,
+                                                bool offers_moves) {
+  return std::make_unique<LvmdClient>(socket_path, timeout, offers_moves);
 }
 
 }  // namespace lvmd::client

@@ -15,8 +15,10 @@ namespace lvmd::client {
 // After this timeout a call returns DeadlineExceeded, but lvmd still finishes the work [R-FAIL-8].
 inline constexpr std::chrono::seconds kCallTimeout{120};
 
+// With `offers_moves`, the capacity has kMovesFeature if lvmd supports moves too.
 [[nodiscard]] std::unique_ptr<VolumeService> make_lvmd_client(
-    const std::string& socket_path, std::chrono::milliseconds timeout = kCallTimeout);
+    const std::string& socket_path, std::chrono::milliseconds timeout = kCallTimeout,
+    bool offers_moves = false);
 
 [[nodiscard]] std::unique_ptr<TransferService> make_transfer_client(
     const std::string& socket_path, std::chrono::milliseconds timeout = kCallTimeout);

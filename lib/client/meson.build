@@ -3,8 +3,10 @@ client = static_library(
   'client',
   'connection.cpp',
   'lvmd_client.cpp',
+  'move_channel.cpp',
   'move_client.cpp',
   'transfer_client.cpp',
+  'volume_use_client.cpp',
   dependencies: client_deps,
   kwargs: module_options,
 )

@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <filesystem>
 #include <thread>
-#include <vector>
 
 #include "lib/api/names.hpp"
 #include "lib/base/reason.hpp"
@@ -45,15 +44,6 @@ class SocketChannel final : public Channel {
   UniqueFd socket_;
 };
 
-Status write_fully(Channel& to, std::span<const char> bytes, const Proceed& proceed) {
-  while (!bytes.empty()) {
-    RETURN_IF_ERROR(proceed());
-    ASSIGN_OR_RETURN(const auto count, to.write(bytes));
-    bytes = bytes.subspan(count);
-  }
-  return {};
-}
-
 // Returns a function that calls `work` at most once a second, and repeats its first error.
 Proceed each_second(Proceed work) {
   return [work = std::move(work), due = MoveClock::now(), result = Status{}]() mutable {
@@ -63,6 +53,13 @@ Proceed each_second(Proceed work) {
     }
     return result;
   };
+}
+
+// Returns the data that the target's pool can take, or 0 if the target is thick or has data.
+std::uint64_t initial_room(const v1::MoveState& target) {
+  const v1::Checkpoint& at = target.checkpoint();
+  const bool is_blank = at.rounds() == 0 && at.position() == 0;
+  return target.thin() && is_blank ? std::max<std::uint64_t>(target.room_bytes(), 1) : 0;
 }
 
 bool is_over(const v1::Transfer& transfer) {
@@ -111,6 +108,7 @@ v1::RoundOffer offer_without_snapshot(const v1::MoveState& source, const std::st
   v1::RoundOffer offer;
   offer.set_size_bytes(source.size_bytes());
   offer.set_sector_bytes(source.sector_bytes());
+  offer.set_thin(source.thin());
   *offer.mutable_content() = source.content();
   v1::Stream& stream = *offer.mutable_stream();
   // A round that cannot be completed leaves the target in no known state.
@@ -126,23 +124,6 @@ v1::RoundOffer offer_without_snapshot(const v1::MoveState& source, const std::st
 
 }  // namespace
 
-void set_channel_timeouts(int socket) {
-  const timeval second{.tv_sec = 1, .tv_usec = 0};
-  for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO})
-    static_cast<void>(::setsockopt(socket, SOL_SOCKET, option, &second, sizeof second));
-}
-
-Status relay(Channel& from, Channel& to, const Proceed& proceed) {
-  std::vector<char> buffer(std::size_t{128} << 10U);
-  for (;;) {
-    RETURN_IF_ERROR(proceed());
-    const auto count = from.read(buffer);
-    if (!count && count.error().code == Code::kOutOfRange) return {};
-    RETURN_IF_ERROR(count);
-    RETURN_IF_ERROR(write_fully(to, std::span{buffer}.first(*count), proceed));
-  }
-}
-
 Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer) {
   if (target.size_bytes() < offer.size_bytes())
     return fail(Code::kFailedPrecondition, "the target has {} bytes, but the source has {}",
@@ -156,6 +137,14 @@ Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer) {
         "the target has sectors of {} bytes, but the data of the source is made for sectors "
         "of {} bytes: choose a class with such disks",
         target.sector_bytes(), offer.sector_bytes());
+  // Only reading all of a thick volume would show how much of it is zeros.
+  if (const auto room = initial_room(target);
+      room != 0 && !offer.thin() && room < offer.size_bytes())
+    return fail(
+        Code::kFailedPrecondition,
+        "the source is thick and has {} bytes, but the thin pool of the target has room for "
+        "{}: extend that pool",
+        offer.size_bytes(), target.room_bytes());
   return {};
 }
 
@@ -336,6 +325,7 @@ Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_
   stream.set_size_bytes(offer.size_bytes());
   stream.set_alignment(target.alignment());
   stream.set_check(check_after(at.rounds(), offer.last()));
+  stream.set_max_data_bytes(initial_room(target));
   stream.set_bytes_per_second(bytes_per_second);
 
   auto saved_at = MoveClock::now();
@@ -359,6 +349,8 @@ Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_
     relayed = relay(from, to, proceed);
   }
   ASSIGN_OR_RETURN(const auto ended, await_end(v1::OPERATION_RECEIVE, proceed));
+  if (ended.error().code() == "TargetTooSmall")
+    return fail(Code::kFailedPrecondition, "{}", ended.error().message());
   if (ended.phase() != v1::PHASE_SUCCEEDED) {
     RETURN_IF_ERROR(ended.error().code() == "VerificationFailed" ? save({}) : save_position(ended));
     RETURN_IF_ERROR(proceed());

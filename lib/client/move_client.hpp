@@ -1,4 +1,4 @@
-// The steps of a move at its source and at its target (ADR 59).
+// The steps of a move at its source and at its target, for lvmctl and lvmd-reconciler (ADR 59).
 //
 // Before each round the target makes a request(), and the source makes an offer(). If the offer
 // names an LV, the caller connects send() with receive(). All state is in the tags of the volumes,
@@ -42,6 +42,13 @@ using Proceed = std::function<Status()>;
 // Copies all bytes until `from` ends.
 [[nodiscard]] Status relay(Channel& from, Channel& to, const Proceed& proceed);
 
+// Exchange a RoundRequest or a RoundOffer, with its length before it. A received message is
+// untrusted, and has at most 4 KiB.
+[[nodiscard]] Status send_message(Channel& to, const google::protobuf::MessageLite& message,
+                                  const Proceed& proceed);
+[[nodiscard]] Status receive_message(Channel& from, google::protobuf::MessageLite& message,
+                                     const Proceed& proceed);
+
 // Returns FailedPrecondition, with the reason, if the target cannot hold the source of the offer.
 [[nodiscard]] Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer);
 
@@ -75,7 +82,8 @@ class MoveClient {
   [[nodiscard]] static v1::RoundRequest request(const v1::MoveState& target);
 
   // Writes the round, and records how far it has come, also after a failure. After the last round
-  // the target is complete. `offer` is untrusted. Calls `report` about once a second.
+  // the target is complete. `offer` is untrusted. Calls `report` about once a second. Returns
+  // FailedPrecondition without a reason if the target can never hold the source.
   [[nodiscard]] Status receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_second,
                                Channel& from,
                                const std::function<Status(const v1::Progress&)>& report);

@@ -13,6 +13,20 @@ namespace {
 
 using nlohmann::json;
 
+constexpr StringFields<MoveStatus, 5> kMoveStringFields{{
+    {"id", &MoveStatus::id},
+    {"message", &MoveStatus::message},
+    {"fingerprint", &MoveStatus::fingerprint},
+    {"address", &MoveStatus::address},
+    {"withoutRounds", &MoveStatus::without_rounds},
+}};
+constexpr std::array<std::pair<const char*, std::uint64_t MoveStatus::*>, 4> kMoveCounts{{
+    {"rounds", &MoveStatus::rounds},
+    {"bytesDone", &MoveStatus::done_bytes},
+    {"totalBytes", &MoveStatus::total_bytes},
+    {"secondsLeft", &MoveStatus::seconds_left},
+}};
+
 std::uint64_t count_member(const json& object, const char* name) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(integer_member(object, name), 0));
 }
@@ -91,6 +105,14 @@ VolumeSpec spec_from(const json& object) {
   read_string_fields(object, kSpecStringFields, spec);
   for (const AttributeKind& kind : kAttributeKinds)
     spec.attributes.*kind.member = string_member(object, kind.field);
+  spec.move_from = string_member(object, "moveFrom");
+  if (const json& to = member(object, "moveTo"); to.is_object())
+    spec.move_to = MoveTo{
+        .name = string_member(to, "name"),
+        .volume_id = string_member(to, "volumeID"),
+        .volume_move = string_member(to, "volumeMove"),
+        .action = value_of(kMoveActions, string_member(to, "action")).value_or(MoveAction::kStop),
+        .bytes_per_second = count_member(to, "bytesPerSecond")};
   return spec;
 }
 
@@ -126,6 +148,11 @@ VolumeStatus status_from(const json& object) {
     for (const json& condition : conditions) status.conditions.push_back(condition_from(condition));
   status.snapshot = snapshot_status_from(member(object, "snapshot"));
   status.csi = csi_status_from(object);
+  const json& move = member(object, "move");
+  read_string_fields(move, kMoveStringFields, status.move);
+  status.move.state =
+      value_of(kMoveStates, string_member(move, "state")).value_or(MoveState::kUnreported);
+  for (const auto& [name, field] : kMoveCounts) status.move.*field = count_member(move, name);
   return status;
 }
 
@@ -183,6 +210,23 @@ Result<LogicalVolume> object_from_json(Group group, const json& object) {
   volume.removal_wanted = !volume.deletion_timestamp.empty();
   volume.removal_begun = volume.removal_wanted;
   return volume;
+}
+
+json to_json(const MoveTo& to) {
+  return {{"name", to.name},
+          {"volumeID", to.volume_id},
+          {"volumeMove", to.volume_move},
+          {"action", name_of(kMoveActions, to.action)},
+          {"bytesPerSecond", to.bytes_per_second}};
+}
+
+json to_json(const MoveStatus& move) {
+  json object{{"state", text_or_null(std::string{name_of(kMoveStates, move.state)})}};
+  for (const auto& [name, field] : kMoveStringFields) object[name] = text_or_null(move.*field);
+  // The other node chooses some of these numbers.
+  for (const auto& [name, field] : kMoveCounts)
+    object[name] = std::min<std::uint64_t>(move.*field, std::uint64_t{1} << 53U);
+  return object;
 }
 
 Result<LogicalVolume> parse_object(Group group, std::string_view text) {

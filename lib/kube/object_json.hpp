@@ -17,6 +17,10 @@ namespace lvmd::kube {
 // Returns status.snapshot for a merge patch, with null for each field that is not set.
 [[nodiscard]] nlohmann::json to_json(const std::optional<SnapshotStatus>& snapshot);
 
+// Return spec.moveTo, and status.move for a merge patch.
+[[nodiscard]] nlohmann::json to_json(const MoveTo& to);
+[[nodiscard]] nlohmann::json to_json(const MoveStatus& move);
+
 // Returns InvalidArgument if the object has no name or no UID. Ignores fields of the wrong type.
 [[nodiscard]] Result<LogicalVolume> object_from_json(Group group, const nlohmann::json& object);
 

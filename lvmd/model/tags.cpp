@@ -209,7 +209,8 @@ Status check_not_sealed(std::string_view field, const LogicalVolume& lv) {
   if (!move) return {};
   return fail(Code::kFailedPrecondition, "{}: volume {} {}", field, lv.name,
               find_value(lv.tags, kRetiredKey)
-                  ? "is the outdated copy of a volume that has moved: use the new one"
+                  ? "is the outdated copy of a volume that has moved. If a pod waits for it, "
+                    "delete that pod, so that its successor gets the new copy"
                   : "is being moved: wait until the move is done, or cancel it")
       .because(reason::kVolumeSealed)
       .about(field, lv.name)

@@ -28,7 +28,8 @@ spec:
     - name: holds-data
       expression: >-
         oldObject.metadata.name in ['logicalvolumes.topolvm.io',
-        'logicalvolumes.topolvm.cybozu.com', 'snapshotbackupstorages.topolvm.io', 'lvmd-snapshots']
+        'logicalvolumes.topolvm.cybozu.com', 'snapshotbackupstorages.topolvm.io',
+        'volumemoves.lvmd.io', 'lvmd-snapshots']
   validations:
     - expression: >-
         has(oldObject.metadata.deletionTimestamp)

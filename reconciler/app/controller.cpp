@@ -54,6 +54,7 @@ void Controller::stop() {
 // Only a change outside the status ends the backoff, because the reconciler's own status writes
 // also arrive as changes [R-FAIL-5].
 void Controller::changed(const Key& key) {
+  if (listener_) listener_(key);
   wake_dependents(key);
   const auto cached = store_.get(key);
   if (cached) times_.start_timer(*cached, ProvisioningTimes::Time::clock::now());

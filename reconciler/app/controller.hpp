@@ -40,6 +40,9 @@ class Controller {
   Controller& operator=(const Controller&) = delete;
   ~Controller() { stop(); }
 
+  // Sets a function that also gets each change of an object. Call it before start().
+  void set_listener(VolumeStore::Changed listener) { listener_ = std::move(listener); }
+
   // Starts the store and the workers. Call it once.
   [[nodiscard]] Status start();
 
@@ -69,6 +72,7 @@ class Controller {
   const OrphanOptions orphan_options_;
   const OnlineServices online_;
   client::VolumeUseService* const use_service_;
+  VolumeStore::Changed listener_;
   UseTable uses_;
   WorkQueue queue_;
   std::stop_source stop_;

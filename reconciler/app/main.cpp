@@ -12,6 +12,7 @@
 #include "reconciler/app/controller.hpp"
 #include "reconciler/app/metrics.hpp"
 #include "reconciler/app/options.hpp"
+#include "reconciler/moves/move_controller.hpp"
 #include "reconciler/stores/directory/directory_store.hpp"
 #include "reconciler/stores/kube/kube_store.hpp"
 
@@ -26,13 +27,18 @@ struct Stores {
   std::unique_ptr<BackupLocationStore> backup_locations{};
 };
 
-Result<Stores> open_kube_stores(const Options& options) {
+Result<kube::KubeOptions> kube_access(const Options& options) {
   Result<kube::KubeOptions> access = kube::KubeOptions{.server = options.kube_server,
                                                        .token_file = options.kube_token_file,
                                                        .ca = {.file = options.kube_ca_file}};
   if (!options.kubeconfig.empty()) access = kube::read_kubeconfig(options.kubeconfig);
+  if (access) access->node_name = options.node_name;
+  return access;
+}
+
+Result<Stores> open_kube_stores(const Options& options) {
+  const auto access = kube_access(options);
   RETURN_IF_ERROR(access);
-  access->node_name = options.node_name;
   ASSIGN_OR_RETURN(auto volumes, kube_store::open_kube_store(*access));
   if (!options.online_snapshots) return Stores{.volumes = std::move(volumes)};
   ASSIGN_OR_RETURN(auto catalog, kube_store::open_snapshot_catalog(*access));
@@ -76,9 +82,24 @@ Result<std::unique_ptr<http::Endpoint>> open_endpoint(const Options& options,
                   .orphans = [&runner] { return runner.orphans(); }}));
 }
 
+// Null without --move-address.
+Result<std::unique_ptr<MoveController>> open_moves(const Options& options, VolumeStore& store,
+                                                   client::VolumeService& service) {
+  if (options.move_address.empty()) return nullptr;
+  static_cast<void>(std::signal(SIGPIPE, SIG_IGN));
+  ASSIGN_OR_RETURN(const auto access, kube_access(options));
+  ASSIGN_OR_RETURN(auto identity, TlsIdentity::generate());
+  ASSIGN_OR_RETURN(auto stop, kube::StopSignal::open());
+  return std::make_unique<MoveController>(
+      MoveController::Setup{access, options.lvmd_socket, options.move_address}, store, service,
+      std::move(identity), std::move(stop));
+}
+
 Status run(const Options& options, const sigset_t& signals) {
   ASSIGN_OR_RETURN(const auto stores, open_stores(options));
-  const auto service = client::make_lvmd_client(options.lvmd_socket);
+  const auto service = client::make_lvmd_client(options.lvmd_socket, client::kCallTimeout,
+                                                !options.move_address.empty());
+  ASSIGN_OR_RETURN(const auto moves, open_moves(options, *stores.volumes, *service));
   const auto transfers = client::make_transfer_client(options.lvmd_socket);
   const auto uses = client::make_volume_use_client(options.lvmd_socket);
   Controller runner{*stores.volumes,
@@ -90,6 +111,7 @@ Status run(const Options& options, const sigset_t& signals) {
                      .gate = options.restore_gate,
                      .backup_locations = stores.backup_locations.get()},
                     uses.get()};
+  if (moves) runner.set_listener([&moves](const Key& key) { moves->changed(key); });
   RETURN_IF_ERROR(runner.start());
   const auto endpoint = open_endpoint(options, runner);
   RETURN_IF_ERROR(endpoint);

@@ -4,6 +4,7 @@ reconciler_app_deps = [
   kube_store_dep,
   reconciler_capacity_dep,
   reconciler_csi_status_dep,
+  reconciler_moves_dep,
   reconciler_orphans_dep,
   reconciler_snapshots_dep,
   cli_dep,

@@ -13,6 +13,7 @@
 #include "lib/base/duration.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/kube/kubeconfig.hpp"
+#include "reconciler/moves/tls.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -108,6 +109,10 @@ StoreFlags declare(CLI::App& app, Options& options, Text& text) {
     option->group("With --store=kube");
     if (option != kubeconfig) kubeconfig->excludes(option);
   }
+  add(flags.kube, "--move-address", options.move_address, "IP:PORT",
+      "where other nodes reach this pod while a volume moves; default: no moves")
+      ->group("With --store=kube")
+      ->excludes("--dry-run");
   return flags;
 }
 
@@ -131,6 +136,9 @@ Status complete(Options& options, const StoreFlags& flags, int argc, char** argv
   }
   if (options.node_name.empty())
     return fail(Code::kInvalidArgument, "--store=kube needs --node-name or $NODE_NAME");
+  if (const Status valid = check_move_address(options.move_address);
+      !valid && !options.move_address.empty())
+    return fail(Code::kInvalidArgument, "--move-address {}", valid.error().message);
   if (!options.kubeconfig.empty()) return {};
   if (options.kube_server.empty()) options.kube_server = kube::in_cluster_server();
   if (options.kube_server.empty())

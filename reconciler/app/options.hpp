@@ -35,6 +35,8 @@ struct Options {
   std::chrono::milliseconds delete_after{60'000};
   // For --store=kube.
   std::string kube_server;
+  // Where other nodes reach this reconciler during a move. If empty, it moves nothing.
+  std::string move_address;
   // If set, replaces the three other kube options.
   std::string kubeconfig;
   std::string kube_token_file = "/var/run/secrets/kubernetes.io/serviceaccount/token";

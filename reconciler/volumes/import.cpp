@@ -28,14 +28,15 @@ std::string contradiction(const LogicalVolume& object, const ListedVolume& volum
   if (details.is_encrypted != object.spec.attributes.is_encrypted())
     return fmt::format("it is {}encrypted and spec.encryption is \"{}\"",
                        details.is_encrypted ? "" : "not ", object.spec.attributes.encryption);
-  if (details.is_sealed && !object.removal_wanted)
+  if (details.is_sealed && !object.spec.move_to && !object.removal_wanted)
     return "a move has sealed it, and its other copy may be newer";
   // TopoLVM's snapshots are writable LVs.
   if (is_snapshot(object) ? !details.is_read_only && !details.claim.empty() : details.is_read_only)
     return fmt::format("it is {} and spec.accessType is \"{}\"",
                        details.is_read_only ? "a read-only snapshot" : "the volume of a claim",
                        object.spec.access_type);
-  if (details.is_incomplete && object.restore_from.empty() && !object.removal_wanted)
+  if (details.is_incomplete && object.restore_from.empty() && object.spec.move_from.empty() &&
+      !object.removal_wanted)
     return "its restore from a backup is not complete";
   return {};
 }

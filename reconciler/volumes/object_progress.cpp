@@ -19,7 +19,8 @@ VolumeStatus provisioned_status(const LogicalVolume& desired, Quantity size, Qua
                       .observed_generation = desired.generation,
                       .conditions = desired.status.conditions,
                       .snapshot = desired.status.snapshot,
-                      .csi = desired.status.csi};
+                      .csi = desired.status.csi,
+                      .move = desired.status.move};
   const auto set = [&status](std::string_view type, std::string_view value,
                              std::string_view reason) {
     set_condition(status.conditions, make_condition(type, value, reason));

@@ -125,7 +125,9 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
   if (!observed.size && is_snapshot)
     return CreateSnapshot{observed.source->volume_id, size,
                           constraint.creation == CreationMode::kBackup ? desired.volume_id() : ""};
-  if (!observed.size) return Create{size};                    // [R-CREATE-3]
+  // No pod can use the target of a move before it is complete [R-CREATE-3, R-MOVE-1].
+  if (!observed.size)
+    return Create{size, desired.spec.move_from.empty() ? "" : desired.volume_id()};
   if (needs_limits(desired, observed)) return SetIoLimits{};  // [R-ATTR-2]
   return write_with_limits(desired,
                            provisioned_status(desired, *observed.size, size));  // [R-CREATE-4]

@@ -7,6 +7,7 @@
 #include "lib/api/names.hpp"
 #include "lib/base/io_limits.hpp"
 #include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 #include "lib/base/timestamp.hpp"
 #include "reconciler/volumes/event.hpp"
 #include "reconciler/volumes/failure.hpp"
@@ -208,7 +209,11 @@ Status VolumeController::run(const BeginRemoval& /*step*/) {
 // [R-DELETE-2]
 template <>
 Status VolumeController::run(const Remove& /*step*/) {
-  RETURN_IF_ERROR(remove_from_any_class(service_, name(), object().key));
+  const Status removed = remove_from_any_class(service_, name(), object().key);
+  // The object of a backup can come from a deleted node with other classes [C-NODE-2].
+  if (!removed &&
+      !(is_backed_up(object()) && removed.error().reason == reason::kUnknownDeviceClass))
+    return removed;
   observed_.removed = true;
   return {};
 }

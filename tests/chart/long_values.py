@@ -20,7 +20,7 @@ Objects = dict[tuple[str, str], dict[str, Any]]
 
 _MONITORING = paths.ROOT / "packaging/monitoring"
 _SNAPSHOT_API = "--api-versions=snapshot.storage.k8s.io/v1/VolumeSnapshotClass"
-_EVERYTHING = (_SNAPSHOT_API, "--set=snapshots.online=true,controller.attachRequired=true",
+_EVERYTHING = (_SNAPSHOT_API, "--set=snapshots.online=true,controller.attachRequired=true,moves.enabled=true",
                "--set=monitoring.podMonitors=true,monitoring.rules=true,monitoring.dashboard=true")
 _RECONCILER, _CONTROLLER = ("DaemonSet", "lvmd-reconciler"), ("Deployment", "csi-controller")
 
@@ -53,14 +53,15 @@ def test_the_generated_manifests_are_what_helm_renders() -> None:
 
 
 @pytest.mark.parametrize(("driver", "value"), [
-    ("csi", "snapshots.online=false"), ("csi", "snapshots.online=true"),
+    ("csi", "snapshots.online=false"), ("csi", "snapshots.online=true"), ("csi", "moves.enabled=true"),
     ("csi-attach", "controller.attachRequired=true"),
     ("csi-cybozu", "driverName=topolvm.cybozu.com")])
 def test_each_kustomization_equals_the_chart(driver: str, value: str, tmp_path: Path) -> None:
     base = os.path.relpath(manifests.DIRECTORY, tmp_path)
     (tmp_path / "kustomization.yaml").write_text(json.dumps({
         "resources": [base, *(f"{base}/{each}" for each in (driver, "monitoring", "csi/monitoring"))],
-        "components": [f"{base}/online-snapshots"] if value == "snapshots.online=true" else []}))
+        "components": {"snapshots.online=true": [f"{base}/online-snapshots"],
+                       "moves.enabled=true": [f"{base}/moves"]}.get(value, [])}))
     plain = parsed(subprocess.check_output(
         [build("kubectl", paths.CACHE / "go"), "kustomize", tmp_path], text=True))
     del plain["Namespace", "lvmd-system"]

@@ -18,18 +18,9 @@ from tools.testbed.cluster.fixtures import say
 from tools.testbed.cluster.installation import DRIVER
 from tools.testbed.cluster.objects import PATH
 
-from . import schedule_fixture
+from . import postgres, schedule_fixture
 from .two_nodes_case import TwoNodesCase
 
-_NOBODY = 65534
-# What PostgreSQL needs of the node, by its path in the pod.
-_OF_THE_NODE = {"/mnt": "/mnt", "/lib": "/usr/lib", "/lib64": "/usr/lib64", "/etc/passwd": "/etc/passwd"}
-# kubelet opens all files to the fsGroup, which PostgreSQL refuses. A small WAL keeps the volume small.
-_SERVER = """
-test -d $PGDATA || initdb --data-checksums --no-locale --wal-segsize=1 --no-sync || exit
-chmod 700 $PGDATA && sync && exec postgres -k /tmp -h '' -c jit=off -c max_wal_size=16MB \
-  -c min_wal_size=2MB -c shared_buffers=16MB
-"""
 _BALANCED = ("select (select sum(delta) from pgbench_history) = all (values "
              "((select sum(abalance) from pgbench_accounts)), "
              "((select sum(bbalance) from pgbench_branches)))")
@@ -95,17 +86,8 @@ class ScheduledBackups(TwoNodesCase):
 
     def start_postgres(self, claim: Claim) -> None:
         """Returns when the pod with the claim's name accepts connections."""
-        pod = objects.pod(claim.name, _SERVER, {PATH: claim.name})
-        spec, [container] = pod["spec"], pod["spec"]["containers"]
-        spec["securityContext"] = dict.fromkeys(("runAsUser", "runAsGroup", "fsGroup"), _NOBODY)
-        container["env"] = [{"name": name, "value": value} for name, value in {
-            "PATH": f"/bin:{self.fixture.postgres}", "LD_LIBRARY_PATH": "/mnt/lib",
-            "PGDATA": f"{PATH}/data", "PGHOST": "/tmp", "PGDATABASE": "postgres"}.items()]
-        sources = {path: {"hostPath": {"path": source}} for path, source in _OF_THE_NODE.items()}
-        for number, (path, source) in enumerate({**sources, "/usr/share/zoneinfo": {}}.items()):
-            spec["volumes"].append({"name": f"node-{number}", **source})
-            container["volumeMounts"].append(
-                {"name": f"node-{number}", "mountPath": path, "readOnly": True})
+        pod = objects.pod(claim.name, postgres.SERVER, {PATH: claim.name})
+        postgres.equip(pod["spec"], self.fixture.postgres)
         self.run_pod(pod)
 
         def is_ready() -> bool:

@@ -3,125 +3,18 @@ these cases need no VM. The ids in brackets are rules of docs/internals/csi.md."
 
 from __future__ import annotations
 
-import functools
-import shutil
 import time
-from collections.abc import Callable
-from contextlib import ExitStack
-from typing import Any
 
-from tests.e2e.fixture_case import FixtureCase
-from tools.testbed import helm, paths
-from tools.testbed.cluster import csi_controller, installation, objects, simulation
-from tools.testbed.cluster.controller import Controller
+from tools.testbed import helm
+from tools.testbed.cluster import csi_controller, objects, simulation
 from tools.testbed.cluster.installation import AT_ONCE, THIN
-from tools.testbed.cluster.simulation import (
-    CAPACITIES, CLAIMS, GIB, PERSISTENT_VOLUMES, PODS, VOLUMES, SimulatedNodes,
-)
-from tools.testbed.cluster.fixtures import kept, say
-from tools.testbed.kube import ControlPlane
-from tools.testbed.kube.client import Client, Object, in_parallel
+from tools.testbed.cluster.simulation import CLAIMS, GIB, PERSISTENT_VOLUMES, PODS, VOLUMES
+from tools.testbed.kube.client import Object, in_parallel
 
-_SNAPSHOTS = "/apis/snapshot.storage.k8s.io/v1/namespaces/default/volumesnapshots"
-_SETS = "/apis/apps/v1/namespaces/default/statefulsets"
+from .simulated_case import SETS, SNAPSHOTS, SimulatedCase
+
 _SELECTED = "volume.kubernetes.io/selected-node"
 _GRACE_SECONDS = 8
-# The StorageClasses of `installation` that wait for a pod.
-_CLASSES = 3
-
-
-class SimulatedFixture:
-    def __init__(self) -> None:
-        self.workdir = paths.LOGS / f"{paths.SUITE}.kubernetes"
-        shutil.rmtree(self.workdir, ignore_errors=True)
-        with ExitStack() as stack:
-            self.plane = stack.enter_context(
-                ControlPlane(paths.CACHE / "go", self.workdir, say, controllers=True))
-            self.token = installation.install(self.plane, paths.CACHE / "go",
-                                              csi_controller.MANIFESTS)
-            self.client = Client(self.plane)
-            self._stack = stack.pop_all()
-
-    def describe(self) -> str:
-        shown = self.plane.kubectl("get", "nodes,pods,pvc,pv,logicalvolumes.topolvm.io",
-                                   "--output=wide").splitlines()
-        log = (self.workdir / "csi-controller.log").read_text().splitlines()
-        return "\n".join([*shown[:100], *[line for line in log if "GetCapacity" not in line][-30:]])
-
-    def close(self) -> None:
-        self._stack.close()
-
-
-@functools.cache
-def _fixture() -> SimulatedFixture:
-    return kept(SimulatedFixture)
-
-
-class SimulatedCase(FixtureCase):
-    """Each case has its own nodes and its own run of csi-controller."""
-
-    fixture: SimulatedFixture
-    # Kubernetes deletes the pods of a deleted node after a minute or more.
-    limit_seconds = 420.0
-
-    def setUp(self) -> None:
-        self.fixture = _fixture()
-        self.client = self.fixture.client
-        self.nodes = self.enterContext(SimulatedNodes(self.client))
-        self.addCleanup(self.remove_everything)
-        self.addCleanup(lambda: self.assertEqual(self.nodes.errors, []))
-
-    def start(self, rooms: dict[str, int], *flags: str) -> None:
-        """Returns once the scheduler can know the capacity of these nodes."""
-        self.nodes.add(rooms)
-        self.enterContext(Controller(
-            self.fixture.plane, self.fixture.token, self.fixture.workdir, say,
-            # The chart's interval, because a shorter one would hide a stale capacity.
-            {"csi-controller": flags, "csi-provisioner": ()}))
-        self.wait("the capacities are published",
-                  lambda: self.client.count(CAPACITIES) == _CLASSES * len(rooms))
-
-    def remove_everything(self) -> None:
-        contents = "/apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents"
-        capacities = CAPACITIES.replace("/v1/", f"/v1/namespaces/{csi_controller.NAMESPACE}/")
-        for path in (_SETS, PODS, _SNAPSHOTS, contents, CLAIMS, PERSISTENT_VOLUMES, VOLUMES,
-                     simulation.NODES, simulation.CSI_NODES, capacities):
-            self.client.call("DELETE", path)
-            in_parallel(lambda item, path=path: self.client.call(  # type: ignore[misc]
-                "PATCH", f"{path}/{item['metadata']['name']}", {"metadata": {"finalizers": None}}),
-                self.client.items(path))
-
-    def wait(self, what: str, attempt: Callable[[], Any]) -> Any:
-        return self.eventually(what, attempt, lambda: self.nodes.errors)
-
-    def read(self, path: str, name: str) -> Object:
-        """Empty if there is no such object."""
-        return self.fixture.plane.read(f"{path}/{name}") or {}
-
-    def claim(self, name: str, source: dict[str, str] | None = None, kind: str = THIN) -> None:
-        self.client.must("POST", CLAIMS, objects.claim(name, kind, "1Gi", source=source))
-
-    def claim_with_pod(self, name: str, node: str = "",
-                       source: dict[str, str] | None = None) -> None:
-        self.claim(name, source)
-        self.client.must("POST", PODS, simulation.pod(name, [name], node))
-
-    def node_of_pod(self, name: str) -> str:
-        return str(self.wait(f"the pod {name} has a node",
-                             lambda: self.read(PODS, name).get("spec", {}).get("nodeName")))
-
-    def volume_of(self, claim: str) -> Object:
-        """The LogicalVolume, once the claim is bound."""
-        return self.read(VOLUMES, self.wait(
-            f"the claim {claim} is bound",
-            lambda: self.read(CLAIMS, claim).get("spec", {}).get("volumeName")))
-
-    def used_volume(self, name: str, node: str) -> Object:
-        """The LogicalVolume of a new claim, whose pod has come and gone."""
-        self.claim_with_pod(name, node)
-        self.node_of_pod(name)
-        self.client.must("DELETE", f"{PODS}/{name}")
-        return self.volume_of(name)
 
 
 class Placement(SimulatedCase):
@@ -130,7 +23,7 @@ class Placement(SimulatedCase):
         self.start(dict.fromkeys("abc", 100 * GIB))
         self.claim_with_pod("source", "b")
         self.assertEqual(self.node_of_pod("source"), "b")
-        self.client.must("POST", _SNAPSHOTS, objects.snapshot("snapshot", "source"))
+        self.client.must("POST", SNAPSHOTS, objects.snapshot("snapshot", "source"))
         names = [f"copy-{number}" for number in range(10)]
         for number, name in enumerate(names):
             self.claim_with_pod(name, source=objects.of_claim("source") if number % 2
@@ -216,7 +109,7 @@ class DeletedNodes(SimulatedCase):
         stored = self.stored_snapshot(kept_volume)
         self.nodes.power_off("not-ready")
         self.nodes.power_off("returns")
-        waiting = [self.delete_claim("not-ready"), self.delete_claim("returns"), stored]
+        waiting = [self.delete_claim("not-ready"), self.delete_claim("returns")]
         self.nodes.delete("returns")
         # kubelet registers the node first, and the driver later.
         self.client.must("POST", simulation.NODES, {"metadata": {"name": "returns"}})
@@ -225,7 +118,9 @@ class DeletedNodes(SimulatedCase):
         released = self.delete_claim("deleted")
         self.wait("the PersistentVolume is gone",
                   lambda: not self.read(PERSISTENT_VOLUMES, released))
-        for name in waiting:
+        self.wait("another node has the backup", lambda: self.read(VOLUMES, stored)["spec"][
+            "nodeName"] == "not-ready")
+        for name in (*waiting, stored):
             self.assertEqual(self.read(VOLUMES, name)["metadata"]["finalizers"],
                              [simulation.FINALIZER])
         self.assertEqual(self.volume_of("kept"), kept_volume)
@@ -249,7 +144,7 @@ class DeletedNodes(SimulatedCase):
         self.start({"a": 100 * GIB}, self.grace, "--delete-claims-of-deleted-nodes")
         made = objects.stateful_set("set", "true", objects.claim("data", THIN, "1Gi"), replicas=1)
         simulation.tolerant(made["spec"]["template"]["spec"])
-        self.client.must("POST", _SETS, made)
+        self.client.must("POST", SETS, made)
         self.assertEqual(self.node_of_pod("set-0"), "a")
         lost = self.volume_of("data-set-0")
         retained = self.used_volume("retained", "a")

@@ -26,13 +26,15 @@ class RecoveryCase(ClaimCase):
     """The claims are raw block volumes without a pod, and the node has a storage for backups."""
 
     mode = "Block"
+    flags: tuple[str, ...] = ("--online-snapshots", "--remove-orphans-after=10s")
+    """Those of lvmd-reconciler."""
 
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
         cls.install_storage()
         cls.addClassCleanup(cls.run_with)
-        cls.run_with("--online-snapshots", "--remove-orphans-after=10s")
+        cls.run_with(*cls.flags)
 
     @classmethod
     def install_storage(cls) -> None:

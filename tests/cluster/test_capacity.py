@@ -3,6 +3,8 @@ rules of docs/internals/csi.md and docs/internals/reconciler.md (R-)."""
 
 from __future__ import annotations
 
+import pytest
+
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import AT_ONCE, THICK, THIN, THIN_XFS
@@ -15,6 +17,7 @@ _LEFT = 512 * MIB
 
 
 class Capacity(ClaimCase):
+    @pytest.mark.long
     def test_a_claim_waits_for_space(self) -> None:
         """[E-FLOW-10, C-CAPA-1, C-CAPA-2, C-PLACE-1, C-PLACE-3, R-CAP-1]"""
         [node] = self.fixture.nodes

@@ -29,6 +29,7 @@ LIBRARIES = (
     Library("libcryptsetup", "libcryptsetup_dep", r"libcryptsetup\.h", r"libcryptsetup"),
     Library("libsystemd", "systemd_dep", r"systemd/sd-.+\.h", r"libsystemd"),
     Library("libseccomp", "seccomp_dep", r"seccomp\.h", r"libseccomp"),
+    Library("libssl", "ssl_dep", r"openssl/ssl\.h", r"libssl"),
     Library("libcrypto", "crypto_dep", r"openssl/.+", r"libcrypto"),
     Library("libcurl", "curl_dep", r"curl/.+", r"libcurl"),
     Library("nlohmann-json", "json_dep", r"nlohmann/.+", r""),

@@ -366,3 +366,24 @@ tests:
                 The reconciler on a cannot compare objects and volumes, so it does not report the
                 health of the volume groups. Read its log.
               runbook_url: docs/operations/runbook.md#lvmdobjectsunreadable
+
+  - name: one move is stuck, and another advances
+    interval: 1m
+    input_series:
+      - series: lvmd_csi_controller_move_stalled_seconds{volume_move="stuck", pod="a"}
+        values: 0+60x20
+      - series: lvmd_csi_controller_move_stalled_seconds{volume_move="stuck", pod="b"}
+        values: 0+60x20
+      - series: lvmd_csi_controller_move_stalled_seconds{volume_move="slow", pod="a"}
+        values: 5x20
+    alert_rule_test:
+      - {alertname: LvmdMoveStuck, eval_time: 15m, exp_alerts: []}
+      - alertname: LvmdMoveStuck
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {volume_move: stuck, severity: warning}
+            exp_annotations:
+              summary: A move of claims does not advance.
+              description: >-
+                The VolumeMove stuck has made no progress for 15 minutes. Its status.message says why.
+              runbook_url: docs/operations/runbook.md#lvmdmovestuck

@@ -115,6 +115,7 @@ void check_removal(ObjectStore& store, const OtherWriters& others) {
   CHECK((*held)->generation == 2);
   CHECK(store.read(name)->removal_wanted);
   CHECK(code_of(store.create(new_object(name))) == "ALREADY_EXISTS");
+  CHECK(code_of(store.set_node(**held, "another")) == "INVALID_ARGUMENT");
   CHECK(code_of(store.remove_finalizer(second)) == "ABORTED");
   CHECK(code_of(store.remove_finalizer(**held)) == "OK");
   CHECK(code_of(store.read(name)) == "NOT_FOUND");

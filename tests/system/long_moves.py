@@ -174,19 +174,33 @@ def test_a_kill_at_any_step_of_the_worker(host: DiskHost) -> None:
 
 
 def test_a_full_target_pool_and_a_cancellation(host: DiskHost) -> None:
-    """[P-MOVE-2]"""
+    """[P-MOVE-2, P-MOVE-7] The pool is too small at first, and then another volume fills it."""
     expected = raw(host, "large", 24)
+    raw(host, "wide", 24, "thick")
     before = host.volumes()
-    said = host.shell("! lvmctl move large --class small")
-    assert "--cancel" in said and ("far/small is more than" in said or "No space" in said)
+    for name in ("large", "wide"):
+        host.refuses(f"move {name} --class small", FAILED, "has room for")
+    assert host.volumes() == before
+    host.shell("lvextend -q -L 32M far/small")
+    host.until("lvmctl status | grep 'far/small  *32Mi'")
+    start(host, "large --class small --rate-limit 1Mi", "copying the closed volume")
+    host.shell("lvcreate -qy -V 16M -n filler -T far/small; dd if=/dev/zero of=/dev/far/filler "
+               "bs=1M count=12 oflag=direct")
+    host.until("grep -e --cancel /root/move")
     host.refuses("move large --class far", FAILED, "being moved to class small")
     host.ctl("move large --cancel")
-    assert (host.volumes(), digest(host, "/dev/vg/large", 24)) == (before, expected)
+    host.shell("lvremove -qfy far/filler")
+    assert digest(host, "/dev/vg/large", 24) == expected
     assert host.shell("blockdev --getro /dev/vg/large") == "0"
-    host.shell("! lvmctl move large --class small")
-    host.shell("lvextend -q -L 64M far/small")
-    host.until("lvmctl move large --class small")
-    assert digest(host, "/dev/far/large", 24) == expected
+
+
+def test_a_volume_leaves_a_full_pool(host: DiskHost) -> None:
+    """[P-MOVE-5] Its last writes have taken the last chunks, and were never flushed."""
+    host.ctl("create crowded 64Mi --class small")
+    host.shell("! dd if=/dev/urandom of=/dev/far/crowded bs=64K iflag=fullblock oflag=direct")
+    old = old_copy(host.ctl("move crowded --class thick").out)
+    assert digest(host, "/dev/vg/crowded", 64) == digest(host, f"/dev/far/{old}", 64)
+    host.ctl(f"remove {old} --yes")
 
 
 def test_an_expansion_during_the_rounds(host: DiskHost) -> None:

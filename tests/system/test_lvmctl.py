@@ -37,7 +37,7 @@ def test_setup_makes_two_classes_and_changes_nothing_when_repeated(host: Host) -
 
 
 def test_a_volume_is_mounted_expanded_copied_reverted_and_removed(host: Host) -> None:
-    """[P-STATUS-2, P-REVERT-1, P-MOVE-6]"""
+    """[P-STATUS-2, P-REVERT-1]"""
     checksum = host.fill("life")
     host.ctl("resize life 100Mi")
     assert int(host.shell(f"findmnt -bno SIZE {MOUNTS}/life")) > 80 * MIB
@@ -56,9 +56,6 @@ def test_a_volume_is_mounted_expanded_copied_reverted_and_removed(host: Host) ->
     host.ctl("unmount life")
     host.ctl("revert life monday --yes")
     assert host.checksum("life") == checksum
-    host.ctl("unmount life")
-    host.ctl("move life --class thick")
-    assert (host.json("describe life")["deviceClass"], host.checksum("life")) == ("thick", checksum)
     host.ctl("unmount life")
     host.ctl("remove life --yes")
     assert "life" not in host.volumes()

@@ -241,8 +241,10 @@ unit_sources = files(
   'reconciler/volumes/test_import.cpp',
   'reconciler/volumes/test_revert.cpp',
   'reconciler/volumes/test_source.cpp',
+  'reconciler/test_move_tls.cpp',
   'lvmctl/test_lvmctl.cpp',
   'lvmctl/test_placement.cpp',
+  'lvmctl/test_scheduling.cpp',
 )
 unit_deps = [
   controller_app_dep,

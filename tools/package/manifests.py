@@ -28,6 +28,7 @@ _FILES = (
       for name in ("admission-policy", "csidriver", "deployment", "namespace", "rbac")),
     *((f"online-snapshots/{name}.yaml", f"online-snapshots/{name}.yaml", "")
       for name in ("admission-policy", "namespace", "rbac")),
+    *((f"moves/{name}.yaml", f"moves/{name}.yaml", "") for name in ("crd", "network-policy", "rbac")),
     ("deletion-policy.yaml", "crds/deletion-policy.yaml", ""),
     ("online-snapshots/crd.yaml", "crds/snapshotbackupstorages.yaml", ""),
     ("monitoring/podmonitor.yaml", "monitoring/reconciler.yaml", ""),
@@ -42,14 +43,14 @@ _IMAGE = re.compile(r"(?m)^( +image: )\S+/([\w-]+):\S+$")
 
 def generated() -> dict[str, str]:
     """The text of each file, by its path below DIRECTORY. Raises DevError."""
-    plain, online = (
+    plain, optional = (
         _OBJECT.findall(helm.run("template", "lvmd", helm.CHART, *OPTIONS,
-                                 f"--set=snapshots.online={value}"))
+                                 f"--set=snapshots.online={value},moves.enabled={value}"))
         for value in ("false", "true"))
     files = {}
     for name, template, line in _FILES:
         texts = [_IMAGE.sub(r"\1\2", text).strip()
-                 for source, text in (online if name.startswith("online-") else plain)
+                 for source, text in (optional if name.startswith(("online-", "moves/")) else plain)
                  if source == template and line in text]
         assert texts, f"the template {template} has no object for {name}"
         files[name] = (f"# `./dev manifests` generates this file from the chart's {template}.\n"

@@ -20,6 +20,8 @@
 namespace lvmd::model {
 namespace {
 
+constexpr double kMoveLimitPercent = 95;
+
 constexpr std::uint64_t divide_up(std::uint64_t a, std::uint64_t b) { return (a + b - 1) / b; }
 constexpr std::uint64_t minus(std::uint64_t a, std::uint64_t b) { return a - std::min(a, b); }
 
@@ -202,15 +204,28 @@ Status check_pool_space(const VolumeGroup& group, const ThinPoolTarget& pool) {
 }
 
 Status check_room_for_moves(const VolumeGroup& group, const LogicalVolume& lv) {
-  constexpr double kLimitPercent = 95;
   const LogicalVolume* const pool = group.find(lv.pool);
   if (pool == nullptr || !pool->usage ||
-      std::max(pool->usage->data_percent, pool->usage->metadata_percent) < kLimitPercent)
+      std::max(pool->usage->data_percent, pool->usage->metadata_percent) < kMoveLimitPercent)
     return {};
   return fail(Code::kResourceExhausted, "thin pool {}/{} is more than {} % full", group.name,
-              pool->name, kLimitPercent)
+              pool->name, kMoveLimitPercent)
       .because(reason::kPoolAboveMark)
       .with(key::kPool, pool->name);
+}
+
+Bytes room_for_moves(const VolumeGroup& group, const ThinPoolTarget& target) {
+  const LogicalVolume* const pool = group.find(target.name);
+  if (pool == nullptr || !pool->usage) return {};
+  std::uint64_t largest = pool->size.value;
+  if (const auto& growth = target.autoextend) {
+    largest += minus_floor_zero(group.free(), growth->reserve).value;
+    if (growth->max_size.value != 0)
+      largest = std::clamp(growth->max_size.value, pool->size.value, largest);
+  }
+  const double room = (static_cast<double>(largest) * kMoveLimitPercent) -
+                      (static_cast<double>(pool->size.value) * pool->usage->data_percent);
+  return {static_cast<std::uint64_t>(std::max(room / 100, 0.0))};
 }
 
 Result<Bytes> provisionable(const VolumeGroup& group, const ThinPoolTarget& pool) {

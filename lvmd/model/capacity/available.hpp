@@ -56,4 +56,8 @@ using FreeAreas = std::vector<Extents>;
 // running writers need [P-MOVE-1]. A thick volume passes.
 [[nodiscard]] Status check_room_for_moves(const VolumeGroup& group, const LogicalVolume& lv);
 
+// The data that a move can write into a pool before check_room_for_moves() fails, if the pool grows
+// as far as it may. It is an upper bound, because a mirrored pool needs its growth twice.
+[[nodiscard]] Bytes room_for_moves(const VolumeGroup& group, const ThinPoolTarget& target);
+
 }  // namespace lvmd::model

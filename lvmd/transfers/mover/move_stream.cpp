@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/reason.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
 #include "lvmd/transfers/record/sha256.hpp"
 
@@ -190,6 +191,7 @@ class StreamReceiver {
       if (offset >= size_ || length == 0 || length > size_ - offset || offset % kBlockSize != 0 ||
           (length % kBlockSize != 0 && offset + length != size_))
         return invalid("an invalid range");
+      if (position_ == 0) RETURN_IF_ERROR(check_room(total));
       RETURN_IF_ERROR(skip_to(kind == RecordKind::kCheck ? size_ + offset : offset));
       RETURN_IF_ERROR(apply(kind, {offset, offset + length}));
       position_ += length;
@@ -204,6 +206,17 @@ class StreamReceiver {
 
   [[nodiscard]] bool is_full() const { return stream_.base().empty(); }
   [[nodiscard]] bool checks_all() const { return stream_.check() == v1::Stream::CHECK_ALL; }
+
+  // `total` includes the check, which reads the same data again.
+  [[nodiscard]] Status check_room(std::uint64_t total) const {
+    const std::uint64_t data = stream_.check() == v1::Stream::CHECK_NONE ? total : total / 2;
+    if (stream_.max_data_bytes() == 0 || data <= stream_.max_data_bytes()) return {};
+    return fail(Code::kFailedPrecondition,
+                "the source has {} bytes of data, but the thin pool of the target has room for {}: "
+                "extend that pool",
+                data, stream_.max_data_bytes())
+        .because(reason::kNotEnoughSpace);
+  }
 
   // A gap in a full copy would keep the data of the volume's previous tenant.
   Status skip_to(std::uint64_t position) {

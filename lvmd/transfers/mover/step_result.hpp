@@ -28,6 +28,7 @@ inline constexpr std::string_view kDelete = "DeleteExecutionFailed";
 inline constexpr std::string_view kCheck = "CheckExecutionFailed";
 inline constexpr std::string_view kStream = "StreamFailed";
 inline constexpr std::string_view kVerification = "VerificationFailed";
+inline constexpr std::string_view kTargetTooSmall = "TargetTooSmall";
 }  // namespace code
 
 // Values of TransferError.reason: the cause of the failure.

@@ -18,6 +18,7 @@
 #include "lib/base/failpoint.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 #include "lvmd/transfers/mover/move_stream.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
 #include "lvmd/transfers/mover/task.hpp"
@@ -35,6 +36,8 @@ class VolumeStream final : public StreamEnd {
     const Status done = transfer();
     if (stopped_) return std::unexpected(*stopped_);
     if (done) return {};
+    if (done.error().reason == reason::kNotEnoughSpace)
+      return failed(code::kTargetTooSmall, cause::kMoverFailed, done.error().message, false);
     // Whatever has arrived need not be sent again.
     if (!is_sender() && device_) static_cast<void>(flush());
     const bool differs = done.error().code == Code::kOutOfRange;

@@ -24,6 +24,7 @@ struct MovingVolume {
   std::shared_ptr<const model::VolumeGroup> group;
   const model::LogicalVolume* lv;
   std::string device_class;
+  std::optional<model::ThinPoolTarget> pool;
 };
 
 template <typename Request>
@@ -38,7 +39,10 @@ Result<MovingVolume> find_moving(const Backend& backend, const Request& request)
   ASSIGN_OR_RETURN(auto group, backend.read_model().group(device_class->volume_group));
   const model::LogicalVolume* const lv = group->find(request.name());
   if (lv == nullptr) return fail(Code::kUnavailable, "volume {} has changed", request.name());
-  return MovingVolume{.group = std::move(group), .lv = lv, .device_class = device_class->name};
+  return MovingVolume{.group = std::move(group),
+                      .lv = lv,
+                      .device_class = device_class->name,
+                      .pool = device_class->thin_pool};
 }
 
 // Returns 0 for an inactive volume.
@@ -73,6 +77,7 @@ v1::MoveState move_state(const MovingVolume& volume, const std::string& id) {
   state.set_alignment(chunk == 0 ? kSmallestChunk : std::lcm(chunk, kSmallestChunk));
   if (const Status room = model::check_room_for_moves(*volume.group, lv); !room)
     state.set_pool_problem(room.error().message);
+  if (volume.pool) state.set_room_bytes(model::room_for_moves(*volume.group, *volume.pool).value);
   const model::ContentRecord content = model::content_of(lv);
   state.mutable_content()->set_raw_block(content.mode == model::VolumeMode::kBlock);
   state.mutable_content()->set_unknown(content.mode == model::VolumeMode::kUnknown);

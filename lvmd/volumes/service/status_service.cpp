@@ -97,6 +97,7 @@ v1::NodeStatus node_status(Backend& backend, bool with_volumes) {
   const auto catalog = backend.catalog();
   v1::NodeStatus node;
   node.set_version(LVMD_VERSION);
+  node.set_moves(true);
   for (const std::string_view name : all_features()) node.add_features(std::string{name});
   // Each VG is read once, so that everything about it comes from the same state.
   std::map<std::string, Result<ReadModel::View>> views;

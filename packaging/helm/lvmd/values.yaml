@@ -103,6 +103,11 @@ snapshots:
   # Lets the reconcilers store snapshots in a restic repository.
   online: false
 
+moves:
+  # Lets claims move to other nodes and classes. Adds the kind VolumeMove, its rights, and a
+  # NetworkPolicy. docs/guides/move-claims.md has an example.
+  enabled: false
+
 # Regular VolumeSnapshots, by the name of the schedule. docs/guides/schedule-backups.md has an example.
 # A schedule needs `cron`, `claimLabels`, `snapshotClass` and `keep` (last, hourly, daily, weekly).
 # Its other keys are namespaces, timeZone, suspend and maxAge.

@@ -22,8 +22,14 @@ class Claim:
         self.name = name
         self.uid = self.read()["metadata"]["uid"]
         self.volume_name = f"pvc-{self.uid}"
-        """The name of its PersistentVolume and of its LogicalVolume."""
+        """The name of its PersistentVolume, and of its LogicalVolume until it moves."""
         self.object = LogicalVolume(plane, self.volume_name)
+        self.follow_move()
+
+    def follow_move(self) -> None:
+        """Call it after a move, which gives the claim another LogicalVolume."""
+        if name := self.read()["metadata"].get("annotations", {}).get("lvmd.io/logical-volume"):
+            self.object = LogicalVolume(self._plane, name)
 
     def __str__(self) -> str:
         return f"claim {self.name} ({self.volume_name})"
@@ -38,7 +44,7 @@ class Claim:
 
     def logical_volume(self) -> dict[str, Any]:
         """Its LogicalVolume; empty if there is none."""
-        return self._plane.read(f"/apis/{DRIVER}/v1/logicalvolumes/{self.volume_name}") or {}
+        return self._plane.read(f"/apis/{DRIVER}/v1/logicalvolumes/{self.object.name}") or {}
 
     def handle(self) -> str:
         """The name of its LV; empty before there is one."""

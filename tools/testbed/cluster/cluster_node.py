@@ -28,14 +28,16 @@ UNITS = ("lvmd.service", "kubelet.service")
 class ClusterNode:
     """`name` is the name of its Node object, NODE or SECOND_NODE. `machine` is the VM with this
     build, `node` its volume group and lvmd, and `reconciler` lvmd-reconciler in the VM. `is_on` is
-    true while the VM runs. Methods raise KubeError and CommandFailed."""
+    true while the VM runs. The host forwards `move_port` and `spare_port` of its loopback to the VM.
+    Methods raise KubeError and CommandFailed."""
 
     node: Node
 
     def __init__(self, plane: ControlPlane, name: str, progress: Callable[[str], None],
                  units: tuple[str, ...] = UNITS, flags: tuple[str, ...] = (),
                  logs: str = paths.SUITE) -> None:
-        """`describe` shows the logs of `units`. `flags` are additional flags of lvmd-reconciler.
+        """`describe` shows the logs of `units`. `flags` are additional flags of lvmd-reconciler,
+        in which {move_port} stands for that port.
         `logs` names the file for the VM's journal; on a node other than NODE, the node's name is
         appended."""
         self._plane = plane
@@ -44,7 +46,7 @@ class ClusterNode:
         self._units = units
         self._flags = flags
         self._logs = logs if name == NODE else f"{logs}-{name}"
-        self._port = 0
+        self._port = self.move_port = self.spare_port = 0
         self.is_on = False
 
     def start_machine(self, stack: ExitStack, share: Path | None = None,
@@ -54,10 +56,10 @@ class ClusterNode:
         kubelet = build("kubelet", paths.CACHE / "go", self._progress)
         saved = ensure_snapshot(paths.CACHE / "vm", variant=cluster.variant(kubelet))
         # The API server reaches kubelet at the same port of the host's loopback.
-        [self._port] = free_ports(1)
+        self._port, self.move_port, self.spare_port = ports = free_ports(3)
         self.machine = stack.enter_context(
             Machine(saved, build_tree=build_tree, share=share,
-                    forward_ports={self._port: self._port}, progress=self._progress,
+                    forward_ports={port: port for port in ports}, progress=self._progress,
                     processors=paths.VM_PROCESSORS))
         stack.callback(self._save_journal)
         self.reconciler = ReconcilerUnit(self.machine)
@@ -78,7 +80,7 @@ class ClusterNode:
         """Starts lvmd-reconciler for the first time since the node's boot. The Node must exist."""
         self.reconciler.install(self._plane.url_for_guest, self._plane.ca,
                                 reconciler_token(self._plane, self.name), self.name)
-        self.reconciler.set_flags(*self._flags)
+        self.reconciler.set_flags(*(flag.format(move_port=self.move_port) for flag in self._flags))
         self.reconciler.start()
 
     def is_registered(self) -> bool:

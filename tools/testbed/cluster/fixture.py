@@ -73,6 +73,8 @@ class Fixture:
     """The users whose requests are in the API server's audit log."""
     controller_flags: Mapping[str, Sequence[str]] = {}
     """The `flags` of Controller."""
+    share: Path | None = None
+    """The nodes have this directory at /mnt."""
 
     def __init__(self, manifests: Path = MANIFESTS) -> None:
         self._manifests = manifests
@@ -106,7 +108,7 @@ class Fixture:
     def _start_node(self, name: str, *flags: str) -> ClusterNode:
         """Starts a node with all its services. `flags` are additional flags of lvmd-reconciler."""
         made = ClusterNode(self.plane, name, say, flags=flags, logs=self.logs)
-        made.start_machine(self._stack)
+        made.start_machine(self._stack, self.share)
         made.node = Node(made.machine, GROUP, lvmd_yaml(name))
         made.start_kubelet()
         made.wait_until_ready()

@@ -172,6 +172,18 @@ groups:
             {{ or $labels.claim "any claim" }}. Read the log of its last job.
           runbook_url: docs/operations/runbook.md#lvmdbackupoverdue
 
+      # A move that waits for its pods, or for the copies of other volumes, has no such series.
+      - alert: LvmdMoveStuck
+        expr: max by (volume_move) (lvmd_csi_controller_move_stalled_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A move of claims does not advance.
+          description: >-
+            The VolumeMove {{ $labels.volume_move }} has made no progress for 15 minutes. Its
+            status.message says why.
+          runbook_url: docs/operations/runbook.md#lvmdmovestuck
+
       # The next two alerts fire when the metrics of the alerts above are absent.
       - alert: LvmdUnreachable
         expr: lvmd_reconciler_lvmd_connected == 0

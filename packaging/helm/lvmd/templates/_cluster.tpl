@@ -33,6 +33,11 @@
 {{- toJson $found }}
 {{- end }}
 
+{{- /* "true" if moves are enabled. The values of an older release lack the key. */}}
+{{- define "lvmd.moves" }}
+{{- if and (.Values.moves).enabled .Values.controller.enabled }}true{{ end }}
+{{- end }}
+
 {{- /* The annotations with which Helm, Argo CD and Flux do not delete an object. */}}
 {{- define "lvmd.keep" -}}
 helm.sh/resource-policy: keep
@@ -49,6 +54,9 @@ kustomize.toolkit.fluxcd.io/prune: disabled
 {{- if .Values.snapshots.online }}
 {{- $objects = concat $objects (list (append $crd "snapshotbackupstorages.topolvm.io")
       (list "v1" "Namespace" "lvmd-snapshots")) }}
+{{- end }}
+{{- if include "lvmd.moves" . }}
+{{- $objects = append $objects (append $crd "volumemoves.lvmd.io") }}
 {{- end }}
 {{- range list "ValidatingAdmissionPolicy" "ValidatingAdmissionPolicyBinding" }}
 {{- $objects = append $objects (list "admissionregistration.k8s.io/v1" . "lvmd-deletion") }}

@@ -196,6 +196,17 @@ class FakeObjects final : public ObjectStore {
     return {};
   }
 
+  Status set_node(const api::LogicalVolume& object, const std::string& node) override {
+    const std::lock_guard lock{mutex_};
+    if (auto failed = begin("set_node", object.key.name)) return std::unexpected(*failed);
+    ASSIGN_OR_RETURN(auto current, expect(object, DeleteMode::kIfUnchanged));
+    if (!is_snapshot(current) || !current.status.snapshot)
+      return fail(Code::kInvalidArgument, "spec.nodeName cannot be changed");
+    current.spec.node_name = node;
+    keep(current);
+    return {};
+  }
+
   Result<api::LogicalVolume> set_metadata(const api::LogicalVolume& object,
                                           const MetadataChange& change) override {
     const std::lock_guard lock{mutex_};

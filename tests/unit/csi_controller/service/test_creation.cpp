@@ -350,3 +350,35 @@ TEST_CASE("mutable_parameters override the limits of the StorageClass [C-ATTR-1,
   CHECK(spec.attributes.mkfs_option_class == "big");
   CHECK(spec.io_limits == "riops=100,wiops=50");
 }
+
+TEST_CASE("a full copy is returned only when it is complete [C-COPY-1]", "[csi][controller]") {
+  FakeObjects store;
+  store.set_nodes({{.name = "n1", .capacities = {{"ssd", 9 * kGi}}, .features = {"moves"}},
+                   {.name = "n2", .capacities = {{"ssd", 9 * kGi}}, .features = {"moves"}}});
+  store.add(sample_volume("source"));
+  VolumeRequest request = request_for();
+  request.source = sample_volume("source");
+  request.parameters.allows_full_copy = true;
+  request.prefers_first = true;
+  request.permitted = {"n1", "n2"};
+  SECTION("on the node of its source, a clone is enough") {
+    CHECK(create_volume(store, request, long_limit())->spec.source == "source");
+    return;
+  }
+  request.permitted = {"n2", "n1"};
+  const CallLimit until_cloned{.deadline = long_limit().deadline, .is_cancelled = [&] {
+                                 return store.find("pvc-1-source").has_value();
+                               }};
+  CHECK(code_of(create_volume(store, request, until_cloned)) == "CANCELLED");
+  const LogicalVolume copy = store.find("pvc-1").value();
+  CHECK(copy.spec.node_name == "n2");
+  CHECK(store.find("pvc-1-source")->spec.move_to->volume_id == copy.uid);
+  const auto state = GENERATE(api::MoveState::kComplete, api::MoveState::kRefused);
+  store.change("pvc-1", [&](LogicalVolume& object) {
+    object.status.move = {.id = copy.uid, .state = state};
+  });
+  const bool is_complete = state == api::MoveState::kComplete;
+  CHECK(code_of(create_volume(store, request, long_limit())) ==
+        (is_complete ? "OK" : "RESOURCE_EXHAUSTED"));
+  CHECK_FALSE(store.find(is_complete ? "pvc-1-source" : "pvc-1"));
+}

@@ -55,7 +55,7 @@ TEST_CASE("after the grace period, only objects that are being deleted are relea
   ClusterWithLostNode cluster;
   cluster.add(sample_volume("deleted"), true);
   cluster.add(sample_volume("elsewhere"), true, "n1");
-  cluster.add(stored_snapshot(), true);
+  cluster.add(stored_snapshot(), false);
   cluster.add_claim("used");
   CHECK(cluster.at(0).empty());
   CHECK(cluster.at(59).empty());
@@ -70,6 +70,15 @@ TEST_CASE("after the grace period, only objects that are being deleted are relea
   CHECK(cluster.at(62).size() == 3);
   CHECK(cluster.store.find("local")->finalizers == std::vector<std::string>{"example.com/hold"});
   CHECK(cluster.at(63).empty());
+}
+
+TEST_CASE("another node deletes the backup of a deleted node [C-NODE-2]", "[csi][controller]") {
+  ClusterWithLostNode cluster;
+  cluster.add(stored_snapshot(), true);
+  CHECK(cluster.at(0).empty());
+  CHECK(cluster.at(60).back() == "set_node snapshot-1");
+  CHECK(cluster.store.find("snapshot-1")->spec.node_name == "n1");
+  CHECK(cluster.store.find("snapshot-1")->has_finalizer);
 }
 
 TEST_CASE("the grace period restarts if the node may have returned [C-NODE-1]",

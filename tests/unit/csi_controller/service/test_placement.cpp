@@ -13,7 +13,7 @@ using api::Quantity;
 namespace {
 
 const std::string kKey = "topology.topolvm.io/node";
-using Names = std::vector<std::string>;
+using NodeNames = std::vector<std::string>;
 
 const NodeCache& sample_nodes() {
   static NodeCache nodes;
@@ -25,7 +25,7 @@ const NodeCache& sample_nodes() {
 }
 
 // The node, or the code of the error.
-std::string choice(const std::optional<Names>& permitted, const std::string& device_class,
+std::string choice(const std::optional<NodeNames>& permitted, const std::string& device_class,
                    std::int64_t size) {
   const auto node = choose_node(permitted, sample_nodes(), device_class, Quantity{size});
   return node ? *node : std::string{to_string(node.error().code)};
@@ -40,13 +40,13 @@ TEST_CASE("preferred nodes come first, and each node is named once [C-PLACE-1]",
   add_node(*requirement.mutable_requisite(), "n1");
   add_node(*requirement.mutable_requisite(), "n2");
   add_node(*requirement.mutable_requisite(), "other", "zone");
-  CHECK(permitted_nodes(requirement, kKey) == Names{"n1", "n2"});
+  CHECK(permitted_nodes(requirement, kKey) == NodeNames{"n1", "n2"});
   add_node(*requirement.mutable_preferred(), "n2");
-  CHECK(permitted_nodes(requirement, kKey) == Names{"n2", "n1"});
+  CHECK(permitted_nodes(requirement, kKey) == NodeNames{"n2", "n1"});
   add_node(*requirement.mutable_preferred(), "not requisite");
-  CHECK(permitted_nodes(requirement, kKey) == Names{"n2", "n1"});
+  CHECK(permitted_nodes(requirement, kKey) == NodeNames{"n2", "n1"});
   requirement.clear_requisite();
-  CHECK(permitted_nodes(requirement, kKey) == Names{"n2", "not requisite"});
+  CHECK(permitted_nodes(requirement, kKey) == NodeNames{"n2", "not requisite"});
 }
 
 TEST_CASE("a requirement without the driver's key is invalid [C-PLACE-1]", "[csi][controller]") {
@@ -59,11 +59,11 @@ TEST_CASE("a requirement without the driver's key is invalid [C-PLACE-1]", "[csi
 }
 
 TEST_CASE("the first permitted node with room is chosen [C-PLACE-1]", "[csi][controller]") {
-  CHECK(choice(Names{"n1", "n2"}, "ssd", 10) == "n1");
-  CHECK(choice(Names{"n2", "n1"}, "ssd", 10) == "n2");
-  CHECK(choice(Names{"n1", "n2"}, "ssd", 11) == "n2");
-  CHECK(choice(Names{"n3", "n1"}, "ssd", 1) == "n1");
-  CHECK(choice(Names{"n1", "n3"}, "", 6) == "n3");
+  CHECK(choice(NodeNames{"n1", "n2"}, "ssd", 10) == "n1");
+  CHECK(choice(NodeNames{"n2", "n1"}, "ssd", 10) == "n2");
+  CHECK(choice(NodeNames{"n1", "n2"}, "ssd", 11) == "n2");
+  CHECK(choice(NodeNames{"n3", "n1"}, "ssd", 1) == "n1");
+  CHECK(choice(NodeNames{"n1", "n3"}, "", 6) == "n3");
 }
 
 TEST_CASE("without a requirement the node with the most room is chosen [C-PLACE-2]",
@@ -74,13 +74,13 @@ TEST_CASE("without a requirement the node with the most room is chosen [C-PLACE-
 
 TEST_CASE("if no node has room, the pod is to be scheduled again [C-PLACE-3]",
           "[csi][controller]") {
-  CHECK(choice(Names{"n1"}, "ssd", 11) == "RESOURCE_EXHAUSTED");
-  CHECK(choice(Names{"n3"}, "ssd", 1) == "RESOURCE_EXHAUSTED");
-  CHECK(choice(Names{"unknown"}, "ssd", 1) == "RESOURCE_EXHAUSTED");
+  CHECK(choice(NodeNames{"n1"}, "ssd", 11) == "RESOURCE_EXHAUSTED");
+  CHECK(choice(NodeNames{"n3"}, "ssd", 1) == "RESOURCE_EXHAUSTED");
+  CHECK(choice(NodeNames{"unknown"}, "ssd", 1) == "RESOURCE_EXHAUSTED");
   CHECK(choice(std::nullopt, "hdd", 1) == "RESOURCE_EXHAUSTED");
-  const auto full = choose_node(Names{"n1", "n2"}, sample_nodes(), "ssd", Quantity{21});
+  const auto full = choose_node(NodeNames{"n1", "n2"}, sample_nodes(), "ssd", Quantity{21});
   CHECK(full.error().message.contains("n2 has the most, 20 bytes"));
-  const auto many = choose_node(Names(5000, "n1"), sample_nodes(), "ssd", Quantity{21});
+  const auto many = choose_node(NodeNames(5000, "n1"), sample_nodes(), "ssd", Quantity{21});
   CHECK(many.error().message.contains("none of the 5000 permitted nodes"));
 }
 

@@ -97,4 +97,14 @@ TEST_CASE("the receiver refuses a forged stream [P-MOVE-5]", "[mover]") {
   CHECK(received.error().code == expected);
 }
 
+TEST_CASE("a copy that cannot fit writes nothing [P-MOVE-7]", "[mover]") {
+  RoundCase given;
+  const std::string before = given.target;
+  given.stream.set_max_data_bytes(20 * RoundCase::kUnit);
+  CHECK(given.receive(given.send()).error().code == Code::kFailedPrecondition);
+  CHECK(given.target == before);
+  given.stream.set_max_data_bytes(RoundCase::kSize);
+  CHECK(given.receive(given.send()));
+}
+
 }  // namespace lvmd::transfers::mover

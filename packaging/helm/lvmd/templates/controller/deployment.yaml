@@ -69,6 +69,9 @@ spec:
             {{- if .Values.controller.deletedNodes.deleteClaims }}
             - --delete-claims-of-deleted-nodes
             {{- end }}
+            {{- if include "lvmd.moves" . }}
+            - --moves
+            {{- end }}
             {{- range $name, $schedule := .Values.backupSchedules }}
             {{- if $schedule }}
             - {{ print "--backup-schedule=" (include "lvmd.schedule" (list $name $schedule)) | quote }}

@@ -68,6 +68,10 @@ spec:
           type: string
           jsonPath: .status.snapshot.phase
           priority: 1
+        - name: Move
+          type: string
+          jsonPath: .status.move.state
+          priority: 1
         - name: Volume
           type: string
           jsonPath: .status.volumeID
@@ -118,6 +122,17 @@ spec:
               message: >-
                 cannot be changed after the volume exists (status.volumeID is set): create another
                 LogicalVolume
+            # Any node can delete a backup.
+            - rule: >-
+                !has(self.spec) || !has(oldSelf.spec) || self.spec.nodeName == oldSelf.spec.nodeName
+                || (oldSelf.spec.?accessType.orValue('') == 'ro'
+                && (oldSelf.?status.?snapshot.?phase.orValue('') == 'Succeeded'
+                || oldSelf.?status.?snapshot.?operation.orValue('') == 'Delete'))
+              reason: FieldValueForbidden
+              fieldPath: .spec.nodeName
+              message: >-
+                cannot be changed because the data would not follow: create a VolumeMove, or another
+                LogicalVolume
           properties:
             apiVersion:
               type: string
@@ -141,6 +156,12 @@ spec:
                     == (has(oldSelf.mkfsOptionClass) ? oldSelf.mkfsOptionClass : '')
                   reason: FieldValueForbidden
                   fieldPath: .mkfsOptionClass
+                  message: "cannot be changed: create another LogicalVolume"
+                - rule: >-
+                    (has(self.moveFrom) ? self.moveFrom : '')
+                    == (has(oldSelf.moveFrom) ? oldSelf.moveFrom : '')
+                  reason: FieldValueForbidden
+                  fieldPath: .moveFrom
                   message: "cannot be changed: create another LogicalVolume"
                 - rule: >-
                     self.?source.orValue('') == '' || self.?accessType.orValue('') != ''
@@ -176,11 +197,6 @@ spec:
                     - rule: self != ''
                       reason: FieldValueRequired
                       message: must be the name of the node for the volume
-                    - rule: self == oldSelf
-                      reason: FieldValueForbidden
-                      message: >-
-                        cannot be changed because a volume cannot move to another node: create
-                        another LogicalVolume
                 size:
                   description: >-
                     The requested size, as a quantity such as 1Gi. It is rounded up to a multiple of
@@ -258,6 +274,37 @@ spec:
                       reason: FieldValueForbidden
                       messageExpression: >-
                         '"' + self + '" is neither ro nor rw'
+                moveFrom:
+                  description: >-
+                    The LogicalVolume whose data fills this volume in a move. csi-controller sets it.
+                  type: string
+                  maxLength: 253
+                moveTo:
+                  description: The move that copies this volume. csi-controller sets it.
+                  type: object
+                  required: [name, volumeID, action]
+                  properties:
+                    name:
+                      description: The LogicalVolume of the target.
+                      type: string
+                      maxLength: 253
+                    volumeID:
+                      description: The volume ID of the target, which is the ID of the move.
+                      type: string
+                      maxLength: 253
+                    volumeMove:
+                      description: The VolumeMove. Empty for the full copy of a clone.
+                      type: string
+                      maxLength: 253
+                    action:
+                      description: What the node does with this volume.
+                      type: string
+                      enum: [Sync, Seal, SealNow, Stop, Unseal, Retire]
+                    bytesPerSecond:
+                      description: The rate limit. 0 means unlimited.
+                      type: integer
+                      format: int64
+                      minimum: 0
             status:
               description: The state that the reconciler last observed.
               type: object
@@ -386,6 +433,51 @@ spec:
                       description: >-
                         The last handled value of the annotation lvmd.io/retry-requested-at.
                       type: string
+                move:
+                  description: The state of this volume as the source or the target of a move.
+                  type: object
+                  properties:
+                    id:
+                      description: The move that the other fields describe.
+                      type: string
+                    state:
+                      description: >-
+                        The first six are states of a source, and the others of a target.
+                      type: string
+                      enum: [Queued, Serving, Sealed, Stopped, Unsealed, Retired,
+                             Copying, Synced, Complete, Refused]
+                    message:
+                      description: Why the move does not advance.
+                      type: string
+                    fingerprint:
+                      description: The SHA-256 of the reconciler's TLS certificate.
+                      type: string
+                    address:
+                      description: Where the reconciler of a source listens.
+                      type: string
+                    withoutRounds:
+                      description: Why the data can be copied only while the source is closed.
+                      type: string
+                    rounds:
+                      description: The complete rounds.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    bytesDone:
+                      description: The progress of the running round.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    totalBytes:
+                      description: The bytes that the running round copies and verifies.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    secondsLeft:
+                      description: An estimate for the running round, or the time of the last.
+                      type: integer
+                      format: int64
+                      minimum: 0
                 csiStatus:
                   description: >-
                     The state of the volume in CSI, for people and alerts. Absent if lvmd on the node

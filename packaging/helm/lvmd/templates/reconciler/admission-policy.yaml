@@ -93,6 +93,7 @@ spec:
         [variables.oldStatus, variables.newStatus].map(status, {
         'status': status,
         'status.csiFailure': dyn(status.?csiFailure.orValue({})),
+        'status.move': dyn(status.?move.orValue({})),
         'status.snapshot': dyn(status.?snapshot.orValue({})),
         'status.snapshot.error': dyn(status.?snapshot.?error.orValue({})),
         'status.snapshot.storage': dyn(status.?snapshot.?storage.orValue({}))})

@@ -73,6 +73,9 @@ spec:
             {{- if .Values.snapshots.online }}
             - --online-snapshots
             {{- end }}
+            {{- if include "lvmd.moves" . }}
+            - --move-address=[$(POD_IP)]:8083
+            {{- end }}
             {{- range .Values.reconciler.extraArgs }}
             - {{ quote . }}
             {{- end }}
@@ -81,6 +84,12 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: spec.nodeName
+            {{- if include "lvmd.moves" . }}
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            {{- end }}
           ports:
             - name: http
               containerPort: 8081

@@ -1,0 +1,16 @@
+controller_moves_deps = [controller_kube_dep]
+controller_moves = static_library(
+  'controller_moves',
+  'admission.cpp',
+  'move_pass.cpp',
+  'move_requests.cpp',
+  'move_runner.cpp',
+  'switching.cpp',
+  'volume_move.cpp',
+  dependencies: controller_moves_deps,
+  kwargs: module_options,
+)
+controller_moves_dep = declare_dependency(
+  link_with: controller_moves,
+  dependencies: controller_moves_deps,
+)

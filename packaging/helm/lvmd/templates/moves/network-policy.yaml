@@ -1,0 +1,23 @@
+{{- if include "lvmd.moves" . }}
+# Only reconcilers can reach the port for moves. TLS protects the data even without this policy.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: lvmd-reconciler
+  namespace: {{ toYaml .Release.Namespace }}
+  labels:
+    app.kubernetes.io/part-of: lvmd
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: lvmd-reconciler
+  policyTypes: [Ingress]
+  ingress:
+    # Probes and metrics.
+    - ports: [{port: 8081}]
+    - ports: [{port: 8083}]
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: lvmd-reconciler
+{{- end }}

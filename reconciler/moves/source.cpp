@@ -1,0 +1,149 @@
+// The part of move_task.hpp that serves rounds, and seals and unseals the source.
+#include <nlohmann/json.hpp>
+
+#include "lib/base/reason.hpp"
+#include "lib/kube/json_member.hpp"
+#include "lib/kube/node_capacity.hpp"
+#include "reconciler/moves/move_task.hpp"
+
+namespace lvmd::reconciler {
+namespace {
+
+using std::chrono::seconds;
+using Seal = v1::UpdateMoveRequest;
+
+// Without a cordon, the successor of a deleted pod arrives within this time.
+constexpr seconds kIdleBeforeSeal{30};
+// The source responds after this time even if no round is due, so that both ends stay in contact.
+constexpr seconds kLongestOfferWait{20};
+
+}  // namespace
+
+Status MoveTask::end_source(MoveAction action) {
+  end_turn();
+  listener_.reset();
+  deliver(nullptr);
+  if (action == MoveAction::kRetire) RETURN_IF_ERROR(client_->set_seal(Seal::SEAL_RETIRE));
+  const auto source = client_->state();
+  // The move of a lost volume can be cancelled too.
+  if (!source && source.error().reason != reason::kVolumeNotFound)
+    return std::unexpected(source.error());
+  status_.state = action == MoveAction::kStop ? MoveState::kStopped : MoveState::kUnsealed;
+  if (source && source->retired()) status_.state = MoveState::kRetired;
+  if (source && status_.state == MoveState::kUnsealed)
+    RETURN_IF_ERROR(client_->set_seal(Seal::SEAL_CLEAR));
+  if (source && status_.state != MoveState::kStopped) RETURN_IF_ERROR(client_->remove_snapshots());
+  status_.message = status_.address = "";
+  RETURN_IF_ERROR(report());
+  wait(seconds{1});
+  return {};
+}
+
+Status MoveTask::serve() {
+  if (!listener_) {
+    ASSIGN_OR_RETURN(listener_, services_.listen());
+  }
+  ASSIGN_OR_RETURN(const auto source, client_->state());
+  status_.address = services_.address;
+  if (source.sealed() || status_.state != MoveState::kQueued)
+    status_.state = source.sealed() ? MoveState::kSealed : MoveState::kServing;
+  if (!source.thin() || source.sealed()) end_turn();
+  if (source.retired()) status_.state = MoveState::kRetired;
+  if (Clock::now() - connected_at_ > kLongestSilence) {
+    end_turn();
+    if (status_.message.empty()) status_.message = "the target does not connect";
+  }
+  RETURN_IF_ERROR(report());
+  wait(seconds{10});
+  std::unique_ptr<client::Channel> target;
+  {
+    const std::lock_guard lock{mutex_};
+    target = std::move(connection_);
+  }
+  if (!target) return {};
+
+  const client::Proceed is_wanted = [this] { return proceed(); };
+  v1::RoundRequest request;
+  RETURN_IF_ERROR(client::receive_message(*target, request, is_wanted));
+  ASSIGN_OR_RETURN(const auto offer, await_round(request, source.thin()));
+  const auto announce = [&]() -> Status {
+    connected_at_ = Clock::now();
+    RETURN_IF_ERROR(report());
+    return client::send_message(*target, offer, is_wanted);
+  };
+  if (!offer.without_rounds().empty()) end_turn();
+  if (offer.name().empty()) return announce();
+  rate_ = offer.stream().bytes_per_second();
+  const client::Proceed has_room = [&, checked_at = Clock::now()]() mutable -> Status {
+    if (offer.last() || Clock::now() - checked_at < kMoveProgressInterval) return proceed();
+    checked_at = Clock::now();
+    ASSIGN_OR_RETURN(const auto now, client_->state());
+    if (!now.pool_problem().empty())
+      return fail(Code::kResourceExhausted, "{}", now.pool_problem());
+    return proceed();
+  };
+  const Status sent = client_->send(offer, is_wanted, [&](client::Channel& stream) -> Status {
+    status_.message.clear();
+    RETURN_IF_ERROR(announce());
+    const Status relayed = client::relay(stream, *target, has_room);
+    target.reset();
+    return relayed;
+  });
+  connected_at_ = Clock::now();
+  return sent;
+}
+
+Result<v1::RoundOffer> MoveTask::await_round(const v1::RoundRequest& request, bool is_thin) {
+  const auto deadline = Clock::now() + kLongestOfferWait;
+  for (;;) {
+    ASSIGN_OR_RETURN(const auto object, current());
+    RETURN_IF_ERROR(seal_if_permitted(object, request.synced()));
+    const bool is_queued = is_thin && status_.state != MoveState::kSealed && !take_turn(request);
+    const bool is_due = !is_queued && (!request.synced() || Clock::now() >= next_round_);
+    if (is_due) next_round_ = Clock::now() + client::kRoundInterval;
+    auto offer = client_->offer(request, is_due, object.spec.move_to->bytes_per_second);
+    // Not even an interrupted round resumes.
+    if (offer && is_queued) offer->clear_name();
+    if (!offer || !offer->name().empty()) return offer;
+    if ((!request.synced() && !is_queued) || Clock::now() >= deadline) {
+      status_.message.clear();
+      return offer;
+    }
+    wait(seconds{1});
+  }
+}
+
+bool MoveTask::take_turn(const v1::RoundRequest& request) {
+  const bool reads_all =
+      request.checkpoint().rounds() + 1 < client::kRoundsUntilSynced && !request.synced();
+  if (!reads_all) end_turn();
+  if (reads_all && !has_turn_) has_turn_ = services_.full_rounds.try_acquire();
+  status_.state = reads_all && !has_turn_ ? MoveState::kQueued : MoveState::kServing;
+  static_cast<void>(report());
+  return status_.state == MoveState::kServing;
+}
+
+void MoveTask::end_turn() {
+  if (std::exchange(has_turn_, false)) services_.full_rounds.release();
+}
+
+Status MoveTask::seal_if_permitted(const LogicalVolume& object, bool is_synced) {
+  const MoveAction action = object.spec.move_to->action;
+  const bool is_published = object.status.csi && object.status.csi->publications > 0;
+  if (is_published) used_at_ = Clock::now();
+  // The call also repairs a seal that a kill has interrupted.
+  if (status_.state != MoveState::kSealed && action != MoveAction::kSealNow) {
+    if (action != MoveAction::kSeal || !is_synced || is_published) return {};
+    if (Clock::now() - used_at_ < kIdleBeforeSeal) {
+      ASSIGN_OR_RETURN(const auto body,
+                       services_.request({.path = kube::node_path(object.spec.node_name)}));
+      ASSIGN_OR_RETURN(const auto node, kube::parse_response(body));
+      if (!kube::bool_member(kube::member(node, "spec"), "unschedulable")) return {};
+    }
+  }
+  const Status sealed = client_->set_seal(Seal::SEAL_SET);
+  if (sealed) status_.state = MoveState::kSealed;
+  return sealed || sealed.error().reason == reason::kVolumeInUse ? Status{} : sealed;
+}
+
+}  // namespace lvmd::reconciler

@@ -1,0 +1,301 @@
+"""Claims move between two nodes. The ids in brackets are rules of docs/internals/csi.md,
+docs/internals/protocol.md (P-) and docs/internals/reconciler.md (R-)."""
+
+from __future__ import annotations
+
+import socket
+import ssl
+import subprocess
+import tempfile
+
+from tests import documents
+from tests.e2e.kubernetes_document import run_block
+from tests.e2e.online_snapshots import CLASS as STORED
+from tools.testbed import paths
+from tools.testbed.cluster import objects
+from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.fixture import VOLUME_GROUP, lvmd_yaml
+from tools.testbed.cluster.fixtures import say
+from tools.testbed.cluster.installation import THICK, THIN, THIN_XFS
+from tools.testbed.cluster.logical_volume import LogicalVolume
+from tools.testbed.cluster.moves import MOVES, Move
+from tools.testbed.cluster.objects import PATH
+
+from . import postgres
+from .moves_case import MovesCase
+from .two_nodes_case import CHECK, WRITE
+
+# psql prints a row after its commit, into a file of the node. The pod ends by SIGKILL.
+_LOAD = """
+(until psql -c 'create table if not exists t (id uuid primary key, filler text)'; do sleep 1; done
+ yes "insert into t select gen_random_uuid(), repeat('x', 999) returning id; select pg_sleep(0.2);" |
+   psql -qAt >>/acks/file) &
+"""
+_MORE_CLASSES = f"""\
+  - {{name: small, volume-group: {VOLUME_GROUP}, type: thin, spare-gb: 0,
+      thin-pool: {{name: small, overprovision-ratio: 99}}}}
+  - {{name: sectors, volume-group: vg4k, spare-gb: 0}}
+"""
+
+
+class Moves(MovesCase):
+    def follow(self, block: str, **variables: str) -> str:
+        done = run_block(self.fixture.plane, f"PATH=$PATH:{paths.INSTALL_TREE}/usr/bin\n{block}", **variables)
+        say(done.stdout)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        return done.stdout
+
+    def test_a_database_moves_away_and_back(self) -> None:
+        """Encrypted, with limits and under load, by the commands of the guide. [C-MOVE-2, C-MOVE-3,
+        C-MOVE-5, C-MOVE-8, R-MOVE-1, R-MOVE-3]"""
+        for each in objects.storage_class(self.name, {"device-class": "thin", "write-iops": "9000"}, "key"):
+            self.create(each)
+        made = objects.stateful_set("db", _LOAD + postgres.SERVER, objects.claim("data", self.name, "1Gi"), 1)
+        spec = made["spec"]["template"]["spec"]
+        postgres.equip(spec, self.fixture.postgres)
+        spec["volumes"].append({"name": "acks", "hostPath": {"path": "/run/acks"}})
+        spec["containers"][0]["volumeMounts"].append({"name": "acks", "mountPath": "/acks"})
+        for node in self.fixture.nodes:
+            node.node.shell("install -d -m 777 /run/acks")
+            self.addCleanup(self.wait_for_volumes, node)
+        self.addCleanup(self.kubectl, "delete", "pvc", "data-db-0")
+        self.cordon(self.second)
+        self.create(made)
+        self.await_commits(0)
+        claim = Claim(self.fixture.plane, "data-db-0")
+        before = claim.logical_volume()["spec"]
+        self.uncordon(self.second)
+
+        self.addCleanup(self.uncordon, self.first)
+        self.assertIn("Now run `kubectl drain", self.follow(
+            documents.block("retire-node").replace('"$NODE"', '"$NODE" --yes'), NODE=self.first.name))
+        self.await_commits(0)
+        self.follow(documents.block("retire-drain"), NODE=self.first.name)
+        self.check_database(claim, 1)
+        self.uncordon(self.first)
+        self.assertEqual(len(self.volumes(self.first)), 2)
+        self.assertNotIn("PersistentVolume", self.first.node.shell("lvmctl export"))
+
+        self.addCleanup(self.uncordon, self.second)
+        manifest = documents.block("move-manifest").replace("shop", "default").replace("node-b", self.first.name)
+        self.kubectl("create", "--filename=-", input=manifest)
+        self.follow(documents.block("move-drain"), NODE=self.second.name)
+        self.check_database(claim, 0)
+        for field in ("encryption", "ioLimits", "size", "deviceClass"):
+            self.assertEqual(claim.logical_volume()["spec"][field], before[field])
+        self.assertIn("wiops=9000", self.first.node.shell(f"lvs -o tags {VOLUME_GROUP}/{claim.handle()}")
+                      .replace(":", "=").replace("#3d", "="))
+        self.in_pod("pg_amcheck --install-missing --heapallindexed", "db-0")
+        self.kubectl("delete", "volumemoves", "--all")
+        self.wait_for_volumes(self.first, claim.handle())
+        self.wait_for_volumes(self.second)
+
+    def acknowledged(self, node: int) -> set[str]:
+        return {line for line in self.fixture.nodes[node].node.run("cat /run/acks/file")[1].split()
+                if len(line) == 36}
+
+    def await_commits(self, node: int) -> None:
+        count = len(self.acknowledged(node)) + 5
+        self.eventually("the database commits", lambda: len(self.acknowledged(node)) > count,
+                        lambda: self.kubectl("logs", "db-0"))
+
+    def check_database(self, claim: Claim, node: int) -> None:
+        self.await_commits(node)
+        claim.follow_move()
+        self.assertEqual(self.pod("db-0")["spec"]["nodeName"], self.fixture.nodes[node].name)
+        acknowledged = self.acknowledged(0) | self.acknowledged(1)
+        self.assertEqual(acknowledged - set(self.in_pod("psql -Atc 'select id from t'", "db-0").split()), set())
+        say(f"the database has all {len(acknowledged)} acknowledged commits")
+
+    def kill_everything(self) -> None:
+        self.fixture.replica.kill_and_start()
+        for node in self.fixture.nodes:
+            node.reconciler.kill()
+            node.node.run("systemctl kill -s KILL 'lvmd-transfer-*' lvmd.service")
+            node.node.shell("systemctl reset-failed; systemctl restart lvmd.service")
+            node.reconciler.start()
+
+    def await_progress(self, move: Move, phase: str) -> None:
+        before = move.status().get("bytesDone")
+        move.wait(phase, holds=lambda status: status["bytesDone"] not in (0, before)
+                  and "node " not in status["message"])
+
+    def test_kills_and_power_cuts(self) -> None:
+        """[C-MOVE-3, R-MOVE-2, R-MOVE-3, R-MOVE-4, P-MOVE-3]"""
+        claim = self.raw_claim(THIN, 160, 128)
+        self.hold_open(claim)
+        self.cordon(self.first)
+        move = self.move(claim, self.second, rateLimit="1Mi")
+        self.await_progress(move, "Copying")
+        self.assert_strangers_get_nothing(claim.logical_volume()["spec"]["moveTo"]["volumeID"])
+        self.first.node.shell(f"ss --kill state established sport {self.first.move_port}")
+        self.await_progress(move, "Copying")
+        self.kill_everything()
+        self.await_progress(move, "Copying")
+        move.change(rateLimit="unlimited")
+        move.wait("Synced")
+        self.kill_everything()
+
+        # The last round has to copy this.
+        self.second.reconciler.stop()
+        move.change(rateLimit="1Mi")
+        self.scribble(claim, 100)
+        expected = self.digest(self.first, claim.handle())
+        self.close()
+        self.second.reconciler.start()
+        self.await_progress(move, "Sealed")
+        self.kill_everything()
+        for node in self.fixture.nodes:
+            node.power_off()
+        for node in self.fixture.nodes:
+            node.power_on()
+        self.assertEqual(self.first.node.shell(f"blockdev --getro /dev/{VOLUME_GROUP}/{claim.handle()}"), "1")
+        self.await_progress(move, "Sealed")
+
+        # The switch then waits for the reconciler of the source.
+        self.fixture.replica.process.kill()
+        target = LogicalVolume(self.fixture.plane, move.status()["volumes"][0]["target"])
+        self.kubectl("patch", "logicalvolumes.topolvm.io", claim.volume_name, "--type=merge",
+                     '--patch={"spec": {"moveTo": {"bytesPerSecond": 0}}}')
+        self.kubectl("wait", str(target), "--for=jsonpath={.status.move.state}=Complete", "--timeout=300s")
+        self.first.reconciler.kill()
+        self.fixture.replica.start()
+        move.wait("Switching", "to retire the old one")
+        self.first.reconciler.start()
+        self.kill_everything()
+        move.wait("Done")
+        claim.follow_move()
+        self.assertEqual(self.digest(self.second, claim.handle()), expected)
+        self.assertNotIn("round", self.first.node.shell(f"lvs -o tags {VOLUME_GROUP}"))
+
+    def assert_strangers_get_nothing(self, move_id: str) -> None:
+        """Neither without a certificate, nor with another one."""
+        with tempfile.NamedTemporaryFile() as pem:
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/",
+                            "-keyout", pem.name, "-out", pem.name], check=True, capture_output=True)
+            for has_certificate in (False, True):
+                context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+                context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+                if has_certificate:
+                    context.load_cert_chain(pem.name)
+                with (self.assertRaisesRegex(ssl.SSLError, "(?i)certificate"),
+                      context.wrap_socket(socket.create_connection(("127.0.0.1", self.first.move_port), 60),
+                                          server_hostname=move_id) as stream):
+                    stream.recv(1)
+
+    def test_cancellations(self) -> None:
+        """Then the thick volume moves into a thin class. [C-MOVE-4, R-MOVE-4, R-MOVE-5]"""
+        thin, thick = self.raw_claim(THIN, 64, 48), self.raw_claim(THICK, 48, 48, "-thick")
+        self.hold_open(thin)
+        self.cordon(self.first)
+        copying = self.move(thin, self.second, "-copying", rateLimit="1Mi")
+        self.await_progress(copying, "Copying")
+        small = self.raw_claim(THIN, 8, 1, "-small")
+        queued = self.move(small, self.second, "-queued")
+        queued.wait("Copying", "has copied other volumes", lambda status: "lastProgressTime" not in status)
+        for move in (queued, copying):
+            move.change(cancel=True)
+            move.wait("Cancelled")
+        synced = self.move(thin, self.second, "-synced")
+        self.assertEqual(synced.wait("Synced")["downtime"], "FollowsWrites")
+        synced.delete()
+
+        expected = self.digest(self.first, thick.handle())
+        sealed = self.move(thick, self.second, "-sealed", rateLimit="1Mi")
+        self.await_progress(sealed, "Sealed")
+        self.assertEqual(sealed.status()["downtime"], "FollowsSize")
+        self.second.reconciler.kill()
+        sealed.change(cancel=True)
+        sealed.wait("Cancelled")
+        self.assertEqual(self.first.node.shell(f"blockdev --getro /dev/{VOLUME_GROUP}/{thick.handle()}"), "0")
+        self.second.reconciler.start()
+        self.wait_for_volumes(self.first, thin.handle(), thick.handle(), small.handle())
+        self.wait_for_volumes(self.second)
+        self.move(thick, self.second, deviceClass="thin").wait("Done")
+        thick.follow_move()
+        self.assertEqual(self.digest(self.second, thick.handle()), expected)
+
+    def test_unfit_and_full_targets(self) -> None:
+        """[C-MOVE-1, R-MOVE-4, P-MOVE-7]"""
+        there = self.second.node
+        there.shell(f"lvcreate -qy --type thin-pool -L 32M -n small {VOLUME_GROUP}; truncate -s 128M /run/disk4k; "
+                    "vgcreate -q vg4k $(losetup --find --show --sector-size 4096 /run/disk4k)")
+        self.addCleanup(there.shell, f"lvremove -qfy {VOLUME_GROUP}/small; vgremove -qf vg4k")
+        self.addCleanup(self.configure, "")
+        self.configure(_MORE_CLASSES)
+        self.kubectl("wait", f"node/{self.second.name}", "--timeout=300s",
+                     r"--for=jsonpath={.metadata.annotations.capacity\.topolvm\.io/sectors}")
+        claim = self.raw_claim(THIN, 64, 40)
+        expected = self.digest(self.first, claim.handle())
+        self.cordon(self.first)
+        self.move(claim, self.second, "-sectors", deviceClass="sectors").wait("Failed", "sectors of 4096")
+        self.move(claim, self.second, "-small", deviceClass="small").wait("Failed", "has room for")
+
+        there.shell(f"lvextend -q -L 64M {VOLUME_GROUP}/small")
+        move = self.move(claim, self.second, deviceClass="small", rateLimit="1Mi")
+        self.await_progress(move, "Copying")
+        there.shell(f"lvcreate -qy -V 64M -n filler -T {VOLUME_GROUP}/small; "
+                    f"dd if=/dev/zero of=/dev/{VOLUME_GROUP}/filler bs=1M count=28 oflag=direct")
+        move.change(rateLimit="4Mi")
+        move.wait("Copying", "% full")
+        there.shell(f"lvremove -qfy {VOLUME_GROUP}/filler")
+        move.wait("Done")
+        claim.follow_move()
+        self.assertEqual(self.digest(self.second, claim.handle()), expected)
+
+    def configure(self, classes: str) -> None:
+        self.second.node.write("/etc/topolvm/lvmd.yaml", lvmd_yaml(self.second.name) + classes)
+        self.second.node.shell("systemctl reload lvmd.service")
+
+    def test_a_copy_follows_its_pod(self) -> None:
+        """With a new claim on the other node, and in another class beside its mounted source.
+        [C-COPY-1]"""
+        for name in ("thin", "thick"):
+            [made] = objects.storage_class(f"{self.name}-{name}", {"device-class": name, "allow-full-copy": "true"})
+            self.create(made)
+        source = self.make_claim(THIN_XFS, "300Mi")
+        self.cordon(self.second)
+        self.start(source, WRITE)
+        self.wait_for_pod(source.name)
+        sums = self.write(source.name)
+        beside = self.make_claim(f"{self.name}-thick", "300Mi", "-beside", objects.of_claim(source.name))
+        self.start(beside, CHECK)
+        self.wait_for_pod(beside.name)
+        self.assert_has(beside.name, sums)
+
+        self.create(objects.snapshot(self.name, source.name))
+        snapshot = self.wait_for_snapshot(self.name)["status"]["snapshotHandle"]
+        self.uncordon(self.second)
+        self.cordon(self.first)
+        copy = self.make_claim(f"{self.name}-thin", "400Mi", "-copy", objects.of_snapshot(self.name))
+        cache = self.make_claim(THIN, "32Mi", "-cache")
+        self.run_pod(objects.pod(copy.name, CHECK, {PATH: copy.name, "/cache": cache.name}))
+        self.assert_has(copy.name, sums)
+        self.assert_is_on(copy, self.second)
+        self.assertGreater(int(self.in_pod(f"df -Pm {PATH} | tail -1", copy.name).split()[1]), 300)
+        self.wait_for_volumes(self.first, source.handle(), beside.handle(), snapshot)
+
+    def test_z_a_backup_outlives_its_retired_node(self) -> None:
+        """The last case, because it deletes the first node. [C-NODE-2]"""
+        claim = self.raw_claim(THIN, 8, 1)
+        expected = self.digest(self.first, claim.handle())
+        self.create(objects.snapshot(self.name, claim.name, STORED))
+        self.wait_for_snapshot(self.name)
+        self.kubectl("cordon", self.first.name)
+        self.assertIn("1 backup(s)", self.follow(f"lvmctl retire-node {self.first.name} --yes"))
+        [found] = (self.fixture.plane.read(MOVES) or {})["items"]
+        move = Move(self.fixture.plane, found["metadata"]["name"])
+        move.wait("Done")
+        self.first.power_off()
+        self.kubectl("delete", "node", self.first.name)
+        move.delete()
+        self.mode = "Block"
+        restored = self.make_claim(THIN, "8Mi", "-restored", objects.of_snapshot(self.name))
+        self.kubectl("annotate", "pvc", restored.name, f"volume.kubernetes.io/selected-node={self.second.name}")
+        self.wait_until_bound(restored)
+        self.kubectl("wait", str(restored.object), "--for=condition=RestoreReady", "--timeout=300s")
+        self.assertEqual(self.digest(self.second, restored.handle()), expected)
+        backups = self.fixture.store.log.parent / "repositories/default" / claim.name / "snapshots"
+        self.assertEqual(len(list(backups.iterdir())), 1)
+        self.kubectl("delete", "volumesnapshot", self.name, "--timeout=300s")
+        self.eventually("the backup is deleted", lambda: not list(backups.iterdir()), str)
