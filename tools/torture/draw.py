@@ -15,7 +15,8 @@ Pair = tuple[str, str]
 
 _POOL_CANDIDATES, _TENANT_CANDIDATES = 24, 40
 _TENANTS, _STEPS, _FURTHER_STEPS, _MORE_FILLINGS = 3, 3, 6, 4
-_WEIGHTS = {"restage": 2, "expand": 2, "replace": 1, "snapshot": 3, "clone": 3, "revert": 3}
+_WEIGHTS = {"restage": 2, "expand": 2, "replace": 1, "snapshot": 3, "clone": 3, "revert": 3,
+            "move": 1}
 _LIMITS = ("wbps=1048576", "wiops=100", "rbps=8388608,wbps=4194304,riops=1000,wiops=400")
 # A thick tenant and a restored volume need less than this.
 _THICK_BYTES = 1536 * MIB
@@ -74,7 +75,7 @@ def _completed(combination: Combination, reached: Set[Pair], chance: random.Rand
              and combination.pool != "growing"][-_MORE_FILLINGS:]
     for step in steps:
         combination = _with(combination, step, reached)
-    for kind in ("backup", "revert", "snapshot", "clone", "expand", "replace"):
+    for kind in ("backup", "move", "revert", "snapshot", "clone", "expand", "replace"):
         for _ in combination.tenants:
             combination = _with(combination, Step(kind, burst=True), reached)
     if not combination.erasing_group:
@@ -87,8 +88,13 @@ def _with(combination: Combination, step: Step, reached: Set[Pair]) -> Combinati
     choices = [replace(combination, tenants=[replace(one, steps=[*one.steps, step]) if one is chosen
                                              else one for one in combination.tenants])
                for chosen in sorted(combination.tenants, key=lambda one: len(one.steps))
-               if chosen.thin or step.kind not in THIN_ONLY]
+               if _is_possible(step.kind, chosen.thin, combination)]
     return max([combination, *choices], key=lambda choice: len(pairs(choice) - reached))
+
+
+def _is_possible(kind: str, thin: bool, combination: Combination) -> bool:
+    """A move needs space for a thick volume."""
+    return (thin or kind not in THIN_ONLY) and not (kind == "move" and combination.erasing_group)
 
 
 def _tenant(chance: random.Random, number: int, beside: Combination) -> Profile:
@@ -97,7 +103,7 @@ def _tenant(chance: random.Random, number: int, beside: Combination) -> Profile:
     writers = [kind for kind in WRITERS if all(kind != other.writer for other in beside.tenants)]
     writer = "sqlite" if last and "sqlite" in writers else chance.choice(writers)
     thin = index != 1 or beside.erasing_group or chance.random() < 0.6
-    weights = {kind: weight for kind, weight in _WEIGHTS.items() if thin or kind not in THIN_ONLY}
+    weights = {kind: weight for kind, weight in _WEIGHTS.items() if _is_possible(kind, thin, beside)}
     kinds = chance.choices(list(weights), list(weights.values()), k=_STEPS + _FURTHER_STEPS)
     # Only one thin tenant draws a backup, which takes as long as many other steps.
     if not thin:
@@ -105,7 +111,7 @@ def _tenant(chance: random.Random, number: int, beside: Combination) -> Profile:
     elif index == 0:
         kinds[chance.choice((0, _STEPS))] = "backup"
     filled = (chance.randrange(_STEPS), _STEPS + chance.randrange(_FURTHER_STEPS))
-    steps = [Step(kind, burst=chance.random() < 0.7 or at in filled, move=chance.random() < 0.2,
+    steps = [Step(kind, burst=chance.random() < 0.7 or at in filled, adopts=chance.random() < 0.2,
                   to_thick=kind == "backup" and not beside.erasing_group and chance.random() < 0.3,
                   filling=_filling(chance, kind) if thin and at in filled else None)
              for at, kind in enumerate(kinds)]

@@ -154,7 +154,7 @@ def test_old_bytes_in_a_thin_volume() -> None:
 def test_a_correct_lvmd_causes_no_finding(node: Node) -> None:
     tenant, tally = node.tenant(), Tally("1")
     for kind in ("snapshot", "restage", "clone", "replace"):
-        tenant.take(Step(kind, burst=True, move=kind == "clone"))
+        tenant.take(Step(kind, burst=True, adopts=kind == "clone"))
     tenant.finish()
     tenant.leave()
     tally.count_tenants(node.entries)

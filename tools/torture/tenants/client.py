@@ -123,6 +123,25 @@ class Client:
                   device_class=device_class(True), needs_space_since=self.clock.now(),
                   request_time=lambda: datetime.now(timezone.utc).isoformat())
 
+    def move(self, name: str, close: Callable[[], None]) -> None:
+        """Repeats `lvmctl move` until the volume is thick. Calls `close` when the command asks."""
+        begin = self.clock.now()
+        while True:
+            said = ""
+            with subprocess.Popen(["timeout", str(_TRANSFER_SECONDS), "lvmctl", "move", name, "--class",
+                                   device_class(False)], text=True, stdout=subprocess.PIPE,
+                                  stderr=subprocess.STDOUT) as command:
+                for said in command.stdout:
+                    if said.startswith("waiting"):
+                        close()
+            self.journal.write("answer", call=f"move {name}", code=str(command.returncode),
+                               message=said, seconds=round(self.clock.now() - begin, 1))
+            if command.returncode == 0:
+                return
+            if self.clock.calm_seconds(begin) > _TRANSFER_SECONDS:
+                raise Violation("stuck", f"the move of {name} does not end: {said}")
+            self.clock.sleep(_LONGEST_PAUSE_SECONDS)
+
     def remove(self, name: str, thin: bool) -> None:
         self.call("proto.LVService.RemoveLV", name=name, device_class=device_class(thin),
                   accept="NOT_FOUND")

@@ -21,14 +21,14 @@ FEATURES = ("thick", "thin", *(f"{pool} pool" for pool in POOLS), NEARLY_FULL, E
             *(f"erase: {erase}" for erase in ERASURES), "plain", "encrypted", "unlimited",
             "limited", *FORMATS, *WRITERS)
 OPERATIONS = ("create", "stage", "unstage", "expand", "snapshot", "clone", "backup", "restore",
-              "revert", "remove")
+              "revert", "move", "remove")
 STEPS = {"restage": ("unstage", "stage"), "expand": ("expand",), "replace": ("remove", "create"),
          "snapshot": ("snapshot",), "clone": ("clone",), "backup": ("backup", "restore"),
-         "revert": ("revert",)}
+         "revert": ("revert",), "move": ("move",)}
 """The kinds of steps, with the operations that each one is about."""
-THIN_ONLY = ("snapshot", "clone", "revert")
+THIN_ONLY = ("snapshot", "clone", "revert", "move")
 PAIRS = frozenset((feature, operation) for feature in FEATURES for operation in OPERATIONS
-                  if feature != "thick" or operation not in THIN_ONLY)
+                  if feature != "thick" or operation not in THIN_ONLY) - {(ERASING_GROUP, "move")}
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class Step:
     kind: str
     burst: bool = False
     """The writer does not pause when the operation begins."""
-    move: bool = False
+    adopts: bool = False
     """The tenant continues on the copy, and removes the source."""
     to_thick: bool = False
     """The restored volume is thick."""

@@ -32,6 +32,7 @@ class State:
 
     volume = ""
     thin = True
+    moving = False
     size = data_set = synced = steps = names = 0
 
     def __init__(self, path: str) -> None:
@@ -63,6 +64,8 @@ class Tenant:
 
     def start(self) -> None:
         """Creates the volume or, after a power cut, checks it. Then starts the writer."""
+        if self.state.moving:
+            self._end_move()
         self._sweep()
         self._with_room(self._restage)
 
@@ -169,6 +172,21 @@ class Tenant:
         self._with_room(self._restage)
         self._remove(snapshot)
 
+    def _move(self) -> None:
+        self.state.save(moving=True)
+        self._end_move()
+        self._create()
+
+    def _end_move(self) -> None:
+        """Moves the volume to the thick class while its writer runs, checks it, and removes it."""
+        with self._neighbour.room(), self._operation("move", self._volume):
+            self._client.move(self._volume.name, self._unstage)
+        self._volume = Volume(self._client, self._profile, self._volume.name, False)
+        self.state.save(thin=False)
+        self._stage()
+        self.state.save(volume="", moving=False)
+        self._sweep()
+
     # Their parts.
 
     def _new(self, thin: bool) -> Volume:
@@ -261,7 +279,7 @@ class Tenant:
             copy.stage()
             self._check(copy, expected, f"{what} of {self._volume.name}")
         self._with_room(check)
-        if self._step.move and copy.thin:
+        if self._step.adopts and copy.thin:
             source = self._volume
             self.finish()
             self._adopt(copy, expected)
@@ -284,7 +302,7 @@ class Tenant:
     def _sweep(self) -> None:
         volumes = self._client.volumes(f"{self._profile.name}-")
         # A thick snapshot goes before its source, which is older.
-        for name, thin in sorted(volumes.items(), key=lambda one: -int(one[0].rpartition("-")[2])):
+        for name, thin in sorted(volumes.items(), key=lambda one: -int(one[0].split("-")[1])):
             if name != self.state.volume:
                 Volume(self._client, self._profile, name, thin).remove()
 
