@@ -24,6 +24,7 @@ _BENCHES = {
     "reconcile": ("reconcile", "the reconciler: traffic and memory with 10,000 CRs, a restart"),
     "csi": ("csi", "claims and pods with lvmd's CSI driver and TopoLVM's, in one cluster"),
     "transfer": ("transfer", "backup and restore of 1 GB, compared with restic alone"),
+    "move": ("move", "moves between two VMs, compared with dd through TLS and with a restart"),
     "io": ("volume_io", "fio on plain, encrypted and limited volumes, and on ones made by hand"),
     "cluster": ("cluster", "csi-controller and TopoLVM's controller with simulated nodes; no VM"),
 }

@@ -1,19 +1,26 @@
-"""`./dev demo cluster` shows with kubectl the life of a claim, its volume and its pod. It runs as a
-separate program, after `./dev` has built what it needs."""
+"""`./dev demo cluster` shows with kubectl the life of a claim, its volume and its pod, and
+`./dev demo move` the retirement of a node. This is a separate program, which runs after `./dev` has
+built what it needs."""
 
 from __future__ import annotations
 
+import json
+import os
 import shlex
+import subprocess
 import sys
 import time
 from collections.abc import Callable
 from typing import Any
 
-from tools.testbed.cluster import installation, fixture
+from tools.testbed import paths
+from tools.testbed.cluster import installation, fixture, objects
 from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.fixtures import kept
+from tools.testbed.cluster.moves import MovesFixture
 from tools.testbed.vm.cluster import IMAGE
 
-_WAIT_SECONDS = 120.0
+_WAIT_SECONDS = 300.0
 _CLAIM, _RESTORED, _CLONE, _ENCRYPTED = "data", "restored", "clone", "encrypted"
 _ALL_CLAIMS = (_CLAIM, _RESTORED, _CLONE, _ENCRYPTED)
 _READER = "reader"
@@ -185,6 +192,44 @@ class Story:
         print(self._bed.node.shell(shlex.join(words)), flush=True)
 
 
+class MoveStory(Story):
+    """Needs two nodes."""
+
+    def tell(self) -> None:
+        old, new = (node.name for node in self._bed.nodes)
+        plane, numbers = self._bed.plane, f"{objects.PATH}/numbers"
+        _say(f"Two nodes. The pod of a StatefulSet on the node {old} appends the time to a file")
+        plane.kubectl("cordon", new)
+        plane.kubectl("create", "--filename=-", input=json.dumps(objects.stateful_set(
+            "db", f"while date +%T >>{numbers}; do sync; sleep 1; done",
+            objects.claim(_CLAIM, installation.THIN, "1Gi"), replicas=1)))
+        self._wait_for_pod()
+        plane.kubectl("uncordon", new)
+        self._kubectl("get", "nodes,logicalvolumes.topolvm.io")
+
+        _say("The node retires. Its volume is copied while the pod runs")
+        _command("lvmctl", "retire-node", old, "--yes")
+        subprocess.run([paths.INSTALL_TREE / "usr/bin/lvmctl", "retire-node", old, "--yes"], check=True,
+                       env={"KUBECONFIG": str(plane.kubeconfig),
+                            "PATH": f"{plane.kubectl_program.parent}:{os.defpath}"})
+        self._kubectl("get", "volumemoves")
+
+        _say("The drain stops the pod, and its successor finds the volume on the other node")
+        self._kubectl("drain", old, "--ignore-daemonsets", "--delete-emptydir-data")
+        self._wait_for_pod()
+        self._kubectl("get", "volumemoves,persistentvolumeclaims,logicalvolumes.topolvm.io")
+        self._in_pod("db-0", f"head -1 {numbers}; tail -5 {numbers}")
+
+        _say("The deletion of the VolumeMove removes the old copy")
+        self._kubectl("delete", "volumemoves", "--all")
+        _until("the old copy is removed", lambda: len(self._left()) == 2)
+        self._kubectl("get", "logicalvolumes.topolvm.io")
+
+    def _wait_for_pod(self) -> None:
+        self._bed.plane.kubectl("wait", "pod/db-0", "--for=create")
+        self._wait_for("pod/db-0", "condition=Ready")
+
+
 def _say(text: str) -> None:
     print(f"\n\033[1m── {text}\033[0m", flush=True)
 
@@ -206,10 +251,11 @@ def _until(what: str, attempt: Callable[[], bool]) -> None:
 
 
 def main() -> int:
-    bed = fixture.shared()
+    moves = sys.argv[1:] == ["move"]
+    bed = kept(MovesFixture) if moves else fixture.shared()
     begin = time.monotonic()
     try:
-        Story(bed).tell()
+        (MoveStory if moves else Story)(bed).tell()
     except Exception as error:
         print(f"demo: {error}\n{bed.describe()}", file=sys.stderr)
         return 1

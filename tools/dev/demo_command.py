@@ -1,6 +1,6 @@
 """`./dev demo` shows the life of a logical volume, from its manifest to its removal.
 `./dev demo snapshot` backs up a volume, loses it and restores it. `./dev demo cluster` shows the life
-of a claim in a Kubernetes cluster."""
+of a claim in a Kubernetes cluster, and `./dev demo move` its move to another node."""
 
 from __future__ import annotations
 
@@ -18,19 +18,21 @@ from . import suites
 from .parts import Runner
 from .vm_command import write_through
 
-_VOLUME, _SNAPSHOT, _CLUSTER = "volume", "snapshot", "cluster"
+_VOLUME, _SNAPSHOT, _CLUSTER, _MOVE = "volume", "snapshot", "cluster", "move"
 _SCRIPTS = {_VOLUME: "demo.sh", _SNAPSHOT: "snapshot.sh"}
 _UNUSED = (*build.TEST_PROGRAMS, "*/csi-controller", "*/lvmd-release-staging", "*/grpcurl")
 _TREES = {
     _VOLUME: build.Tree(CACHE / "install-demo", without=(*_UNUSED, "*/restic", "*-mover")),
     _SNAPSHOT: build.Tree(CACHE / "install-demo", without=(*_UNUSED, "*/lvmd-reconciler")),
     _CLUSTER: build.Tree(without=("*-tests", "*/torture-client", "*/bench/*", "/usr/bin/lvmctl")),
+    _MOVE: build.Tree(without=("*-tests", "*/torture-client", "*/bench/*")),
 }
 # What a demo builds, and the minutes of its first run and of later runs with two CPUs.
 _PLANS = {
     _VOLUME: ("lvmd and lvmctl", "6 to 12", "less than a minute"),
     _SNAPSHOT: ("lvmd, lvmctl and restic", "11 to 20", "five to eight minutes"),
     _CLUSTER: ("lvmd and Kubernetes", "18 to 36", "about five minutes"),
+    _MOVE: ("lvmd and Kubernetes", "20 to 40", "about six minutes"),
 }
 _LIMIT_SECONDS = 15 * 60
 
@@ -43,9 +45,10 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         description="volume: sets up a host with lvmctl, creates and grows a volume through a "
         "manifest, and snapshots and deletes it. snapshot: mounts a volume, writes files, backs it "
         "up, destroys it, restores it and compares. cluster: starts a Kubernetes cluster, and shows "
-        "a claim with a pod, growth, a snapshot, a clone and the deletion. Each runs in the test VM.",
+        "a claim with a pod, growth, a snapshot, a clone and the deletion. move: retires one of two "
+        "nodes while a pod writes. Each runs in the test VM.",
     )
-    parser.add_argument("story", choices=[*_SCRIPTS, _CLUSTER], nargs="?", default=_VOLUME,
+    parser.add_argument("story", choices=list(_PLANS), nargs="?", default=_VOLUME,
                         help=f"the demo to run (default: {_VOLUME})")
     parser.set_defaults(run=run)
 
@@ -56,8 +59,8 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
           "creates meanwhile.\n"
           f"With two CPUs, the first run takes {first} minutes, and a later run {later}.",
           file=sys.stderr, flush=True)
-    if arguments.story == _CLUSTER:
-        return _cluster(progress)
+    if arguments.story not in _SCRIPTS:
+        return _cluster(progress, arguments.story)
     with installed_vm(progress, ROOT / "tools/demo", _TREES[arguments.story]) as machine:
         done = machine.run(f"bash /mnt/{_SCRIPTS[arguments.story]}", timeout=_LIMIT_SECONDS,
                            on_output=write_through)
@@ -66,13 +69,13 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     return done.exit_code
 
 
-def _cluster(progress: Progress) -> int:
+def _cluster(progress: Progress, story: str) -> int:
     part = suites.CLUSTER.parts[0]
     packages.ensure(*part.groups)
     with process.thread_pool(1) as meanwhile:
         prepared = meanwhile.submit(Runner(progress).prepare, part)
-        install_tree(progress, _TREES[_CLUSTER])
+        install_tree(progress, _TREES[story])
         prepared.result()
     return subprocess.run(
-        [sys.executable, "-m", "tools.demo.cluster"], cwd=ROOT, check=False,
-        env=process.environment() | {"LVMD_SUITE": "demo-cluster"}).returncode
+        [sys.executable, "-m", "tools.demo.cluster", story], cwd=ROOT, check=False,
+        env=process.environment() | {"LVMD_SUITE": f"demo-{story}"}).returncode
