@@ -61,8 +61,26 @@ Status MovePass::admit_claim(const std::string& claim) {
     return fail(Code::kUnavailable, "waiting for the end of its restore");
   if (parse_quantity(source.spec.size).value_or(Quantity{}) > size_of(source))
     return fail(Code::kUnavailable, "waiting for the end of its expansion");
+  RETURN_IF_ERROR(await_previous_move(source));
   status_.volumes.push_back(std::move(volume));
   return {};
+}
+
+// The move that has brought the volume here may still wait for its old node.
+Status MovePass::await_previous_move(const LogicalVolume& source) {
+  if (source.spec.move_from.empty()) return {};
+  ASSIGN_OR_RETURN(const auto old, find_object(source.spec.move_from));
+  if (!old || !old->spec.move_to || old->spec.move_to->volume_move == move_.name) return {};
+  const std::string& name = old->spec.move_to->volume_move;
+  ASSIGN_OR_RETURN(const bool runs, is_running(name));
+  if (runs) return fail(Code::kUnavailable, "waiting for the end of VolumeMove {}", name);
+  return {};
+}
+
+Result<bool> MovePass::is_running(const std::string& name) {
+  if (name.empty()) return false;
+  ASSIGN_OR_RETURN(const auto other, find(move_path(name)));
+  return !other.is_null() && !is_final(volume_move_from(other).status.phase);
 }
 
 // The earlier VolumeMove may have been restored without its status, or lost its finalizer.
@@ -74,9 +92,8 @@ Status MovePass::adopt(const LogicalVolume& source, MovedVolume volume) {
                 "docs/guides/move-claims.md",
                 to.volume_move);
   if (to.volume_move != move_.name) {
-    ASSIGN_OR_RETURN(const auto owner, find(move_path(to.volume_move)));
-    if (!owner.is_null() && !is_final(volume_move_from(owner).status.phase))
-      return fail(Code::kFailedPrecondition, "VolumeMove {} is moving it", to.volume_move);
+    ASSIGN_OR_RETURN(const bool runs, is_running(to.volume_move));
+    if (runs) return fail(Code::kFailedPrecondition, "VolumeMove {} is moving it", to.volume_move);
   }
   to.volume_move = move_.name;
   LogicalVolume changed = source;

@@ -108,8 +108,8 @@ Status MovePass::observe() {
     if (ends.target && ends.target->spec.move_from != volume.source) ends.target.reset();
     ASSIGN_OR_RETURN(const auto claim, find(claim_path(volume.claim)));
     ends.has_claim = string_member(member(claim, "spec"), "volumeName") == volume.persistent_volume;
-    ends.is_source_lost = !ends.source;
-    if (ends.source && !store_.nodes().find(volume.source_node)) {
+    ends.is_source_lost = !ends.source || ends.of_source().state == MoveState::kLost;
+    if (!ends.is_source_lost && !store_.nodes().find(volume.source_node)) {
       ASSIGN_OR_RETURN(const bool exists, store_.node_exists(volume.source_node));
       ends.is_source_lost = !exists;
     }
@@ -140,8 +140,12 @@ Status MovePass::copy() {
     if (!has_volume(*ends.target))
       return fail(Code::kUnavailable, "claim {}: waiting for node {} to create the target",
                   ends.volume.claim, move_.target_node);
-  // The status tells the kind of downtime before it can begin.
-  const bool may_seal = status_.phase >= MovePhase::kSynced;
+  // The status tells the kind of downtime before it can begin. A seal would also be useless while
+  // a pod still has one of the claims.
+  const bool may_seal =
+      status_.phase >= MovePhase::kSynced && std::ranges::none_of(ends_, [](const Ends& ends) {
+        return ends.source->status.csi.value_or(CsiStatus{}).publications > 0;
+      });
   for (Ends& ends : ends_) {
     RETURN_IF_ERROR(direct(ends, may_seal ? MoveAction::kSeal : MoveAction::kSync));
     if (const std::string& limits = ends.source->spec.io_limits;
@@ -188,7 +192,7 @@ void MovePass::describe_copy() {
     if (!target.without_rounds.empty()) without_rounds = about + target.without_rounds;
     if (!is_synced(target) && source.state != MoveState::kQueued)
       activity = about + describe_round(target.rounds);
-    if (!problem.empty() || ends.is_complete()) continue;
+    if (!problem.empty()) continue;
     if (!source.message.empty())
       problem = fmt::format("{}node {}: {}", about, ends.volume.source_node, source.message);
     if (!target.message.empty())
@@ -207,10 +211,17 @@ void MovePass::describe_copy() {
         "waiting for the pods to stop: drain node {}. {}", ends_.front().volume.source_node,
         without_rounds.empty() ? "The downtime follows the recent writes"
                                : fmt::format("The downtime follows the size ({})", without_rounds));
-  if (std::ranges::all_of(
-          ends_, [](const Ends& ends) { return ends.of_source().state == MoveState::kSealed; })) {
+  const auto is_sealed = [](const Ends& ends) {
+    return ends.of_source().state == MoveState::kSealed;
+  };
+  if (std::ranges::any_of(ends_, is_sealed)) {
+    const auto open = std::ranges::find_if_not(ends_, is_sealed);
     status_.phase = MovePhase::kSealed;
-    status_.message = "copying the closed volumes";
+    status_.message =
+        open == ends_.end()
+            ? "copying the closed volumes"
+            : fmt::format("claim {}: waiting for its pod to stop, while other claims are sealed",
+                          open->volume.claim);
     is_idle_ = false;
   }
   if (!problem.empty()) status_.message = truncate_text(problem);
@@ -234,13 +245,12 @@ Status MovePass::await_stop(const Ends& ends) {
     return fail(Code::kUnavailable, "claim {}: waiting for node {} to stop the move. {}",
                 ends.volume.claim, ends.volume.source_node, source.message);
   }
-  if (!ends.is_complete()) return {};
   const auto bound = store_.read_persistent_volume(ends.volume.persistent_volume);
   if (!bound && bound.error().code == Code::kNotFound) return {};
-  return fail(
-      Code::kUnavailable,
-      "claim {}: its volume is gone, so LogicalVolume {} may be the only copy: export or delete it",
-      ends.volume.claim, ends.volume.target);
+  return fail(Code::kUnavailable,
+              "claim {}: its volume is gone, so LogicalVolume {} may be the only copy: delete the "
+              "claim, or that object",
+              ends.volume.claim, ends.volume.target);
 }
 
 Status MovePass::cancel() {

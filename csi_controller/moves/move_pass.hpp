@@ -34,7 +34,7 @@ class MovePass {
     std::optional<LogicalVolume> source{};
     std::optional<LogicalVolume> target{};
     bool has_claim = false;
-    // The source's object or its Node is gone, so the source will confirm nothing.
+    // The source's LV, object or Node is gone, so the source will confirm nothing.
     bool is_source_lost = false;
 
     // True if the source has spec.moveTo, and it names this target.
@@ -52,6 +52,8 @@ class MovePass {
   // admission.cpp
   [[nodiscard]] Status admit();
   [[nodiscard]] Status admit_claim(const std::string& claim);
+  [[nodiscard]] Status await_previous_move(const LogicalVolume& source);
+  [[nodiscard]] Result<bool> is_running(const std::string& name);
   [[nodiscard]] Status adopt(const LogicalVolume& source, MovedVolume volume);
   [[nodiscard]] Status check_nodes(const LogicalVolume& source) const;
   [[nodiscard]] Status create_target(Ends& ends);

@@ -146,7 +146,8 @@ Status MovePass::release_sources() {
   for (Ends& ends : ends_) {
     // A restored object has another UID, and may have been restored before its claim.
     if (!ends.is_linked() || ends.source->uid != ends.volume.source_uid) continue;
-    if (ends.has_claim && !move_.is_being_deleted) {
+    // The claims of a lost node are deleted although their data is wanted.
+    if ((ends.has_claim || !store_.nodes().find(move_.target_node)) && !move_.is_being_deleted) {
       has_sources = true;
       continue;
     }

@@ -61,18 +61,21 @@ enum class MoveState : std::uint8_t {
   kStopped,
   kUnsealed,
   kRetired,
+  // The node does not have the LV.
+  kLost,
   // Of the target. kRefused and kComplete are final.
   kCopying,
   kSynced,
   kComplete,
   kRefused,
 };
-inline constexpr Names<MoveState, 10> kMoveStates{{{MoveState::kQueued, "Queued"},
+inline constexpr Names<MoveState, 11> kMoveStates{{{MoveState::kQueued, "Queued"},
                                                    {MoveState::kServing, "Serving"},
                                                    {MoveState::kSealed, "Sealed"},
                                                    {MoveState::kStopped, "Stopped"},
                                                    {MoveState::kUnsealed, "Unsealed"},
                                                    {MoveState::kRetired, "Retired"},
+                                                   {MoveState::kLost, "Lost"},
                                                    {MoveState::kCopying, "Copying"},
                                                    {MoveState::kSynced, "Synced"},
                                                    {MoveState::kComplete, "Complete"},

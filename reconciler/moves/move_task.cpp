@@ -8,6 +8,7 @@
 #include "lib/api/backoff.hpp"
 #include "lib/api/text_limit.hpp"
 #include "lib/base/log.hpp"
+#include "lib/base/reason.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/object_json.hpp"
@@ -107,6 +108,10 @@ void MoveTask::step(const LogicalVolume& object, const std::stop_token& stop) {
   if (!done && done.error().code == Code::kCancelled) return wait(std::chrono::milliseconds{100});
   failures_ = done ? 0 : failures_ + 1;
   if (done) return;
+  // lvmd gives the same reason for a snapshot that it has removed.
+  if (is_source_ && client_ && done.error().reason == reason::kVolumeNotFound)
+    if (const auto own = client_->state(); !own && own.error().reason == reason::kVolumeNotFound)
+      status_.state = MoveState::kLost;
   // Other sources must not wait for a move that keeps failing.
   if (failures_ > 1) end_turn();
   // The first failure is often the restart of the other end.

@@ -24,15 +24,12 @@ Status MoveTask::end_source(MoveAction action) {
   listener_.reset();
   deliver(nullptr);
   if (action == MoveAction::kRetire) RETURN_IF_ERROR(client_->set_seal(Seal::SEAL_RETIRE));
-  const auto source = client_->state();
-  // The move of a lost volume can be cancelled too.
-  if (!source && source.error().reason != reason::kVolumeNotFound)
-    return std::unexpected(source.error());
-  status_.state = action == MoveAction::kStop ? MoveState::kStopped : MoveState::kUnsealed;
-  if (source && source->retired()) status_.state = MoveState::kRetired;
-  if (source && status_.state == MoveState::kUnsealed)
-    RETURN_IF_ERROR(client_->set_seal(Seal::SEAL_CLEAR));
-  if (source && status_.state != MoveState::kStopped) RETURN_IF_ERROR(client_->remove_snapshots());
+  ASSIGN_OR_RETURN(const auto source, client_->state());
+  const bool unseals = action == MoveAction::kUnseal && !source.retired();
+  if (unseals) RETURN_IF_ERROR(client_->set_seal(Seal::SEAL_CLEAR));
+  if (unseals || source.retired()) RETURN_IF_ERROR(client_->remove_snapshots());
+  status_.state = unseals ? MoveState::kUnsealed : MoveState::kStopped;
+  if (source.retired()) status_.state = MoveState::kRetired;
   status_.message = status_.address = "";
   RETURN_IF_ERROR(report());
   wait(seconds{1});

@@ -170,18 +170,40 @@ class Phases(SimulatedCase):
         self.assertEqual(len(self.nodes.volumes("a")), len(moves))
 
     def test_the_only_current_copy_survives_a_cancellation(self) -> None:
-        """etcd was restored after the switch, or the source's node is gone. [C-MOVE-4]"""
-        restored, lost = self.begin("restored", "Synced"), self.begin("lost", "Synced")
-        for move, volume in (restored, lost):
+        """etcd was restored after the switch. The source is retired or removed, or its node is gone
+        and the target reports late. [C-MOVE-4]"""
+        moves = [self.begin(name, "Synced") for name in ("retired", "lost", "gone")]
+        for move, volume in moves:
             move.change(cancel=True)
             self.await_action(volume, "Stop")
+        for move, volume in moves[:2]:
+            self.report(volume["source"], move.name.capitalize())
             self.report(volume["target"], "Complete")
-        self.report(restored[1]["source"], "Retired")
-        restored[0].wait("Done")
+            move.wait("Done")
         self.nodes.delete("a")
-        for move, volume in (restored, lost):
+        move, volume = moves[2]
+        move.wait("Cancelling", "may be the only copy")
+        self.report(volume["target"], "Complete")
+        for move, volume in moves:
             move.wait("Done")
             self.assert_has(volume, "target")
+
+    def test_the_old_copy_outlives_the_claim_of_a_lost_node(self) -> None:
+        """The second move waits for the first. [C-MOVE-1, C-MOVE-5]"""
+        move, volume = self.begin("data", "Sealed")
+        self.report(volume["target"], "Complete")
+        move.wait("Switching", "to retire the old one")
+        back = Move(self.plane, "back").create(["data"], "a")
+        back.wait("Pending", "the end of VolumeMove data")
+        back.delete()
+        self.finish(move, volume)
+        self.nodes.delete("b")
+        self.client.must("DELETE", f"{CLAIMS}/data")
+        self.wait("the target is being deleted",
+                  lambda: "deletionTimestamp" in self.read(VOLUMES, volume["target"])["metadata"])
+        # The replicas run their passes in order.
+        Move(self.plane, "later").create(["data"], "a").wait("Failed")
+        self.assertNotIn("deletionTimestamp", self.read(VOLUMES, volume["source"])["metadata"])
 
     def test_a_new_move_continues_an_abandoned_one(self) -> None:
         """[C-MOVE-1]"""

@@ -252,6 +252,7 @@ class Moves(MovesCase):
         [C-COPY-1]"""
         for name in ("thin", "thick"):
             [made] = objects.storage_class(f"{self.name}-{name}", {"device-class": name, "allow-full-copy": "true"})
+            made["parameters"]["csi.storage.k8s.io/fstype"] = "xfs"
             self.create(made)
         source = self.make_claim(THIN_XFS, "300Mi")
         self.cordon(self.second)

@@ -442,9 +442,9 @@ spec:
                       type: string
                     state:
                       description: >-
-                        The first six are states of a source, and the others of a target.
+                        The first seven are states of a source, and the others of a target.
                       type: string
-                      enum: [Queued, Serving, Sealed, Stopped, Unsealed, Retired,
+                      enum: [Queued, Serving, Sealed, Stopped, Unsealed, Retired, Lost,
                              Copying, Synced, Complete, Refused]
                     message:
                       description: Why the move does not advance.

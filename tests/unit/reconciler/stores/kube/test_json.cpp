@@ -121,6 +121,7 @@ TEST_CASE("a list has objects, a version and a continuation", "[reconciler][kube
   CHECK(page->items.size() == 1);
   CHECK(page->resource_version == "7");
   CHECK(page->continuation == "more");
+  CHECK(parse_list(R"({"kind": "PartialObjectMetadataList", "items": null})").has_value());
   CHECK_FALSE(parse_list("{}").has_value());
   CHECK_FALSE(parse_list("no json").has_value());
 }
