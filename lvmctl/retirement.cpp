@@ -109,8 +109,8 @@ class RetirementPlanner {
     plan_.leaves_claims = true;
   }
 
-  // A pod that does not run now may need all unused claims of its namespace.
-  std::vector<ClaimGroup> groups() {
+  // Returns for each claim one claim of those that pods connect it with, or "" if no pod has it.
+  [[nodiscard]] std::map<std::string, std::string> find_leaders() const {
     std::map<std::string, std::string> leaders;
     for (const auto& [claim, volume] : claims_) leaders[claim] = "";
     for (const Json& pod : cluster_.pods) {
@@ -122,6 +122,12 @@ class RetirementPlanner {
       for (auto& [claim, leader] : leaders)
         if (joined.contains(leader)) leader = *joined.begin();
     }
+    return leaders;
+  }
+
+  // A pod that does not run now may need all unused claims of its namespace.
+  std::vector<ClaimGroup> groups() {
+    auto leaders = find_leaders();
     std::map<std::string, ClaimGroup> by_leader;
     for (auto& [claim, leader] : leaders) {
       const std::size_t slash = claim.find('/');

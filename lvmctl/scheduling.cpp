@@ -28,19 +28,18 @@ bool meets(const Json& requirement, const Json& labels) {
 }
 
 bool meets_all(const Json& requirements, const Json& labels) {
-  return std::all_of(requirements.begin(), requirements.end(),
-                     [&](const Json& one) { return meets(one, labels); });
+  return std::ranges::all_of(requirements, [&](const Json& one) { return meets(one, labels); });
 }
 
 bool has_labels(const Json& wanted, const Json& labels) {
-  for (const auto& [key, value] : wanted.items())
-    if (!labels.contains(key) || labels[key] != value) return false;
-  return true;
+  return std::ranges::all_of(wanted.items(), [&labels](const auto& label) {
+    return labels.contains(label.key()) && labels[label.key()] == label.value();
+  });
 }
 
 bool tolerates(const Json& pod, const Json& taint) {
   const Json& tolerations = at(pod, "/spec/tolerations");
-  return std::any_of(tolerations.begin(), tolerations.end(), [&](const Json& one) {
+  return std::ranges::any_of(tolerations, [&](const Json& one) {
     const auto agrees = [&](const char* field) {
       return text_at(one, field) == text_at(taint, field);
     };
@@ -159,7 +158,7 @@ std::string text_at(const Json& object, std::string_view pointer) {
 
 bool matches_node_selector(const Json& selector, const Json& node) {
   const Json& terms = at(selector, "/nodeSelectorTerms");
-  return selector.is_null() || std::any_of(terms.begin(), terms.end(), [&](const Json& term) {
+  return selector.is_null() || std::ranges::any_of(terms, [&](const Json& term) {
            return !term.empty() &&
                   meets_all(at(term, "/matchExpressions"), at(node, "/metadata/labels")) &&
                   meets_all(at(term, "/matchFields"),

@@ -117,24 +117,27 @@ Status MovePass::observe() {
   return {};
 }
 
+Status MovePass::ensure_target(Ends& ends) {
+  const auto refuse = [&ends](std::string_view why) {
+    return fail(Code::kFailedPrecondition, "claim {}: {}", ends.volume.claim, why);
+  };
+  if (!ends.has_claim) return refuse("it was deleted");
+  if (!ends.source || ends.source->removal_wanted) return refuse("its LogicalVolume was deleted");
+  if (ends.source->spec.move_to && !ends.is_linked())
+    return refuse(
+        fmt::format("VolumeMove {} is moving it", ends.source->spec.move_to->volume_move));
+  if (!ends.target && !ends.is_linked()) RETURN_IF_ERROR(create_target(ends));
+  if (!ends.has_target()) return refuse("the LogicalVolume of its copy was deleted");
+  if (const auto created = creation_outcome(*ends.target);
+      created && !*created && created->error().code != Code::kUnavailable)
+    return refuse(created->error().message);
+  if (const MoveStatus target = ends.of_target(); target.state == MoveState::kRefused)
+    return refuse(target.message);
+  return {};
+}
+
 Status MovePass::copy() {
-  for (Ends& ends : ends_) {
-    const auto refuse = [&ends](std::string_view why) {
-      return fail(Code::kFailedPrecondition, "claim {}: {}", ends.volume.claim, why);
-    };
-    if (!ends.has_claim) return refuse("it was deleted");
-    if (!ends.source || ends.source->removal_wanted) return refuse("its LogicalVolume was deleted");
-    if (ends.source->spec.move_to && !ends.is_linked())
-      return refuse(
-          fmt::format("VolumeMove {} is moving it", ends.source->spec.move_to->volume_move));
-    if (!ends.target && !ends.is_linked()) RETURN_IF_ERROR(create_target(ends));
-    if (!ends.has_target()) return refuse("the LogicalVolume of its copy was deleted");
-    if (const auto created = creation_outcome(*ends.target);
-        created && !*created && created->error().code != Code::kUnavailable)
-      return refuse(created->error().message);
-    if (const MoveStatus target = ends.of_target(); target.state == MoveState::kRefused)
-      return refuse(target.message);
-  }
+  for (Ends& ends : ends_) RETURN_IF_ERROR(ensure_target(ends));
   // Nothing is copied before all targets exist.
   for (const Ends& ends : ends_)
     if (!has_volume(*ends.target))
@@ -173,32 +176,29 @@ Status MovePass::direct(Ends& ends, MoveAction action) {
   return set_move_to(*ends.source, to);
 }
 
+std::string MovePass::first_problem() const {
+  for (const Ends& ends : ends_) {
+    std::vector<std::string> problems;
+    for (const auto& [node, end] : {std::pair{ends.volume.source_node, ends.of_source()},
+                                    {move_.target_node, ends.of_target()}})
+      if (!end.message.empty()) problems.push_back(fmt::format("node {}: {}", node, end.message));
+    if (!problems.empty())
+      return fmt::format("claim {}: {}", ends.volume.claim, fmt::join(problems, "; "));
+  }
+  return {};
+}
+
 void MovePass::describe_copy() {
-  // A node can report any number.
-  constexpr std::uint64_t kLargestSum = std::uint64_t{1} << 56U;
-  status_.rounds = status_.done_bytes = status_.total_bytes = 0;
-  std::uint64_t seconds_left = 0;
-  std::string problem;
   std::string without_rounds;
   std::string activity;
   for (const Ends& ends : ends_) {
-    const MoveStatus source = ends.of_source();
     const MoveStatus target = ends.of_target();
     const std::string about = fmt::format("claim {}: ", ends.volume.claim);
-    status_.rounds += std::min(target.rounds, kLargestSum);
-    status_.done_bytes += std::min({target.done_bytes, target.total_bytes, kLargestSum});
-    status_.total_bytes += std::min(target.total_bytes, kLargestSum);
-    seconds_left = std::max(seconds_left, target.seconds_left);
     if (!target.without_rounds.empty()) without_rounds = about + target.without_rounds;
-    if (!is_synced(target) && source.state != MoveState::kQueued)
+    if (!is_synced(target) && ends.of_source().state != MoveState::kQueued)
       activity = about + describe_round(target.rounds);
-    if (!problem.empty()) continue;
-    if (!source.message.empty())
-      problem = fmt::format("{}node {}: {}", about, ends.volume.source_node, source.message);
-    if (!target.message.empty())
-      problem += fmt::format("{}node {}: {}", problem.empty() ? about : "; ", move_.target_node,
-                             target.message);
   }
+  const std::string problem = first_problem();
   const bool are_synced = std::ranges::all_of(ends_, is_synced, &Ends::of_target);
   status_.phase = are_synced && problem.empty() ? MovePhase::kSynced : MovePhase::kCopying;
   status_.message =
@@ -224,14 +224,37 @@ void MovePass::describe_copy() {
                           open->volume.claim);
     is_idle_ = false;
   }
-  if (!problem.empty()) status_.message = truncate_text(problem);
-  status_.progress = are_synced && without_rounds.empty() ? "100%" : "0%";
+  describe_progress(are_synced && without_rounds.empty());
+  if (problem.empty()) return;
+  status_.message = truncate_text(problem);
+  status_.time_left.clear();
+}
+
+void MovePass::describe_progress(bool has_all_data) {
+  // A node can report any number.
+  constexpr std::uint64_t kLargestSum = std::uint64_t{1} << 56U;
+  status_.rounds = status_.done_bytes = status_.total_bytes = 0;
+  std::uint64_t seconds_left = 0;
+  for (const Ends& ends : ends_) {
+    const MoveStatus target = ends.of_target();
+    status_.rounds += std::min(target.rounds, kLargestSum);
+    status_.done_bytes += std::min({target.done_bytes, target.total_bytes, kLargestSum});
+    status_.total_bytes += std::min(target.total_bytes, kLargestSum);
+    seconds_left = std::max(seconds_left, target.seconds_left);
+  }
+  status_.progress = has_all_data ? "100%" : "0%";
   if (status_.total_bytes != 0)
     status_.progress =
         fmt::format("{}%", static_cast<int>(100 * static_cast<double>(status_.done_bytes) /
                                             static_cast<double>(status_.total_bytes)));
-  const bool has_estimate = status_.total_bytes != 0 || (are_synced && seconds_left != 0);
-  status_.time_left = has_estimate && problem.empty() ? format_time_left(seconds_left) : "";
+  status_.time_left =
+      status_.total_bytes != 0 || has_all_data ? format_time_left(seconds_left) : "";
+}
+
+Failure MovePass::Ends::awaiting_source(std::string_view what) const {
+  const std::string problem = of_source().message;
+  return fail(Code::kUnavailable, "claim {}: waiting for node {} to {}{}{}", volume.claim,
+              volume.source_node, what, problem.empty() ? "" : ": ", problem);
 }
 
 // Only the source knows whether its target was ever in use, because etcd may have been restored.
@@ -242,8 +265,7 @@ Status MovePass::await_stop(const Ends& ends) {
     if (!ends.is_linked() || source.state == MoveState::kStopped ||
         source.state == MoveState::kUnsealed)
       return {};
-    return fail(Code::kUnavailable, "claim {}: waiting for node {} to stop the move. {}",
-                ends.volume.claim, ends.volume.source_node, source.message);
+    return ends.awaiting_source("stop the move");
   }
   const auto bound = store_.read_persistent_volume(ends.volume.persistent_volume);
   if (!bound && bound.error().code == Code::kNotFound) return {};
@@ -267,8 +289,7 @@ Status MovePass::cancel() {
     if (ends.of_source().state == MoveState::kUnsealed)
       RETURN_IF_ERROR(set_move_to(*ends.source, std::nullopt));
     else if (ends.is_linked() && !ends.is_source_lost)
-      return fail(Code::kUnavailable, "claim {}: waiting for node {} to unseal its volume. {}",
-                  ends.volume.claim, ends.volume.source_node, ends.of_source().message);
+      return ends.awaiting_source("unseal its volume");
   }
   status_ = {.phase = status_.failure.empty() ? MovePhase::kCancelled : MovePhase::kFailed,
              .message = status_.failure.empty() ? "the claims keep their volumes" : status_.failure,

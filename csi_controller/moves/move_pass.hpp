@@ -43,6 +43,7 @@ class MovePass {
     [[nodiscard]] bool is_complete() const;
     [[nodiscard]] MoveStatus of_source() const;
     [[nodiscard]] MoveStatus of_target() const;
+    [[nodiscard]] Failure awaiting_source(std::string_view what) const;
   };
 
   // A step returns FailedPrecondition if the move cannot succeed, and Unavailable while it waits.
@@ -59,9 +60,12 @@ class MovePass {
   [[nodiscard]] Status create_target(Ends& ends);
 
   // move_pass.cpp
+  [[nodiscard]] Status ensure_target(Ends& ends);
   [[nodiscard]] Status copy();
   [[nodiscard]] Status direct(Ends& ends, MoveAction action);
   void describe_copy();
+  void describe_progress(bool has_all_data);
+  [[nodiscard]] std::string first_problem() const;
   [[nodiscard]] Status cancel();
   [[nodiscard]] Status await_stop(const Ends& ends);
 

@@ -74,9 +74,7 @@ Status MovePass::finish_switch() {
   RETURN_IF_ERROR(bound);
   for (const Ends& ends : ends_)
     if (ends.is_linked() && !ends.is_source_lost && ends.of_source().state != MoveState::kRetired)
-      return fail(Code::kUnavailable,
-                  "claim {}: it has its new volume; waiting for node {} to retire the old one. {}",
-                  ends.volume.claim, ends.volume.source_node, ends.of_source().message);
+      return ends.awaiting_source("retire the old volume; the pod can already start");
   for (MovedVolume& volume : status_.volumes) volume.replacement = nullptr;
   status_.phase = MovePhase::kDone;
   status_.message =

@@ -33,9 +33,9 @@ bool needs_move_task(const LogicalVolume& object) {
     return !object.spec.move_from.empty() && state != MoveState::kComplete &&
            state != MoveState::kRefused;
   const MoveAction action = object.spec.move_to->action;
-  return state != MoveState::kRetired &&
-         !(action == MoveAction::kStop && state == MoveState::kStopped) &&
-         !(action == MoveAction::kUnseal && state == MoveState::kUnsealed);
+  if (state == MoveState::kStopped) return action != MoveAction::kStop;
+  if (state == MoveState::kUnsealed) return action != MoveAction::kUnseal;
+  return state != MoveState::kRetired;
 }
 
 void MoveTask::wake() {

@@ -192,7 +192,7 @@ class Phases(SimulatedCase):
         """The second move waits for the first. [C-MOVE-1, C-MOVE-5]"""
         move, volume = self.begin("data", "Sealed")
         self.report(volume["target"], "Complete")
-        move.wait("Switching", "to retire the old one")
+        move.wait("Switching", "to retire the old")
         back = Move(self.plane, "back").create(["data"], "a")
         back.wait("Pending", "the end of VolumeMove data")
         back.delete()

@@ -160,7 +160,7 @@ class Moves(MovesCase):
         self.kubectl("wait", str(target), "--for=jsonpath={.status.move.state}=Complete", "--timeout=300s")
         self.first.reconciler.kill()
         self.fixture.replica.start()
-        move.wait("Switching", "to retire the old one")
+        move.wait("Switching", "to retire the old")
         self.first.reconciler.start()
         self.kill_everything()
         move.wait("Done")
