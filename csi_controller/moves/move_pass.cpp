@@ -224,7 +224,7 @@ void MovePass::describe_copy() {
                           open->volume.claim);
     is_idle_ = false;
   }
-  describe_progress(are_synced && without_rounds.empty());
+  describe_progress(status_.phase == MovePhase::kSynced && without_rounds.empty());
   if (problem.empty()) return;
   status_.message = truncate_text(problem);
   status_.time_left.clear();
