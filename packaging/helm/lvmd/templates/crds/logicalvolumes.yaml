@@ -131,8 +131,8 @@ spec:
               reason: FieldValueForbidden
               fieldPath: .spec.nodeName
               message: >-
-                cannot be changed because the data would not follow: create a VolumeMove, or another
-                LogicalVolume
+                cannot be changed because the data would not follow: create another LogicalVolume,
+                or a VolumeMove
           properties:
             apiVersion:
               type: string
