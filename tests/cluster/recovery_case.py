@@ -93,8 +93,8 @@ class RecoveryCase(ClaimCase):
         """The IDs of restic's snapshots."""
         return self.fixture.node.shell(f"ls {REPOSITORIES}/default/{claim}/snapshots").split()
 
-    def written_claim(self, suffix: str = "") -> Claim:
-        claim = self.make_claim(THIN_AT_ONCE, "8Mi", suffix)
+    def written_claim(self, suffix: str = "", storage_class: str = THIN_AT_ONCE) -> Claim:
+        claim = self.make_claim(storage_class, "8Mi", suffix)
         self.wait_until_bound(claim)
         self.fixture.node.shell(
             f"dd if=/dev/urandom of=/dev/{VOLUME_GROUP}/{claim.handle()} bs=1M count=1 conv=fsync")
