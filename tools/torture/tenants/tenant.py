@@ -159,7 +159,9 @@ class Tenant:
     def _revert(self) -> None:
         with self._neighbour.room():
             snapshot, expected = self._copy("snapshot", "ro")
-        # The check must be able to tell the two contents apart.
+        # The check must be able to tell the two contents apart. After a full pool, the writer has
+        # begun again at its last fsync, far behind that count.
+        self._writer.hurry(expected.begun + 2)
         self._await_writer(expected.begun + 2)
         self._unstage()
         # After an interruption, the volume may have either content.

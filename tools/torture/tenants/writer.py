@@ -32,6 +32,10 @@ class Writer(threading.Thread):
         self._pauses_from = self.ended + self._style.burst
         return self._pauses_from - self._style.burst // 2
 
+    def hurry(self, count: int) -> None:
+        """Makes no pause until it has made this number of writes."""
+        self._pauses_from = max(self._pauses_from, count)
+
     def stop(self) -> None:
         """The thread then closes the store without an fsync."""
         self._stopping.set()
