@@ -32,7 +32,7 @@ _PLANS = {
     _VOLUME: ("lvmd and lvmctl", "6 to 12", "less than a minute"),
     _SNAPSHOT: ("lvmd, lvmctl and restic", "11 to 20", "five to eight minutes"),
     _CLUSTER: ("lvmd and Kubernetes", "18 to 36", "about five minutes"),
-    _MOVE: ("lvmd and Kubernetes", "20 to 40", "about six minutes"),
+    _MOVE: ("lvmd and Kubernetes", "25 to 45", "eight to fifteen minutes"),
 }
 _LIMIT_SECONDS = 15 * 60
 
