@@ -142,6 +142,12 @@ Result<client::VolumeName> prepare_target(Daemon& daemon, const v1::NodeStatus& 
   if (source.status.sealed_by() != target.name && source.status.read_only())
     return fail(Code::kFailedPrecondition, "volume {} is read-only, so it cannot move",
                 source.name());
+  // LVM renames nothing then.
+  for (const auto& group : node.volume_groups())
+    for (const auto& disk : group.disks())
+      if (group.name() == source.volume_group && disk.device().empty())
+        return fail(Code::kUnavailable, "cannot move volume {} while {}", source.name(),
+                    disk.condition().message());
   if (existing && existing->status.device_class() != device_class.name())
     return fail(Code::kFailedPrecondition,
                 "volume {0} is being moved to class {1}: repeat that "

@@ -236,6 +236,24 @@ def test_refusals_leave_nothing(host: DiskHost) -> None:
     assert host.shell("blockdev --getro /dev/vg/stays") == "0"
 
 
+def test_cancellations_that_could_remove_the_wrong_copy(host: DiskHost) -> None:
+    """[P-MOVE-6] Another group has the same name, and then the move is between its renames."""
+    expected = raw(host, "twin", 8, "thick")
+    before = host.volumes()
+    start(host, "twin --class thin --rate-limit 1Mi", "copying the closed volume")
+    host.shell("systemctl stop move")
+    [copy] = host.volumes() - before
+    host.ctl("create twin 4Mi --class far")
+    host.refuses("move far/twin --cancel", FAILED, "several volume groups")
+    host.ctl("remove far/twin --yes")
+    host.ctl("move twin --class thin")
+    host.shell(f"lvrename -q vg twin {copy}")
+    host.until(f"lvmctl describe {copy}")
+    host.refuses("move twin --cancel", FAILED, "too late")
+    host.ctl("move twin --class thin")
+    assert digest(host, "/dev/vg/twin", 8) == expected
+
+
 def test_a_copy_resumes_after_a_power_cut(host: DiskHost) -> None:
     """[P-MOVE-2, P-MOVE-3]"""
     expected = raw(host, "cut", 64, "thick")
@@ -249,3 +267,13 @@ def test_a_copy_resumes_after_a_power_cut(host: DiskHost) -> None:
     assert host.shell("blockdev --getro /dev/vg/cut") == "1"
     host.ctl("move cut --class far")
     assert digest(host, "/dev/far/cut", 64) == expected
+
+
+def test_a_group_that_lacks_a_disk(host: DiskHost) -> None:
+    """The last case. LVM could not rename the old copy."""
+    host.ctl("create stranded 4Mi --class thick")
+    host.shell(f"vgextend -q vg {DISKS[2]}")
+    host.pull(DISKS[2])
+    host.await_status("is missing")
+    host.refuses("move stranded --class far", FAILED, "lvmctl disk replace")
+    assert "writable" in host.ctl("describe stranded").out

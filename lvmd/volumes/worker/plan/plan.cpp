@@ -247,7 +247,9 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
   spec.creation.size = size;
   // Otherwise no volume could leave a pool that is fully provisioned.
   if (model::find_value(request.mutable_tags, model::kRoundKey)) {
-    RETURN_IF_ERROR(model::check_complete(group));
+    // With this code, the move goes on without rounds.
+    if (const Status complete = model::check_complete(group); !complete)
+      return fail(Code::kFailedPrecondition, "{}", complete.error().message);
     RETURN_IF_ERROR(model::check_room_for_moves(group, *source));
   } else if (device_class.is_thin()) {
     RETURN_IF_ERROR(check_space(group, device_class, nullptr, size));

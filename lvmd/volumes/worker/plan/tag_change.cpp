@@ -87,14 +87,17 @@ Status add_seal(Plan& plan, const model::LogicalVolume& lv, std::span<const std:
   return {};
 }
 
-// LVM was killed after its commit, and the kernel has the previous permission.
-bool has_outdated_seal(const model::LogicalVolume& lv, const TagsRequest& request) {
+bool concerns_seal(const TagsRequest& request) {
   const auto is_seal = [](const std::string& tag) {
     return model::private_key(tag) == model::kSealedKey;
   };
+  return std::ranges::any_of(request.add, is_seal) || std::ranges::any_of(request.remove, is_seal);
+}
+
+// LVM was killed after its commit, and the kernel has the previous permission.
+bool has_outdated_seal(const model::LogicalVolume& lv, const TagsRequest& request) {
   return lv.is_active() && (lv.device->suspended || lv.device->read_only == lv.writable) &&
-         (std::ranges::any_of(request.add, is_seal) ||
-          std::ranges::any_of(request.remove, is_seal));
+         concerns_seal(request);
 }
 
 }  // namespace
@@ -130,7 +133,10 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
       plan.commands.push_back(refresh_command(fmt::format("{}/{}", group.name, lv.name), lv));
     return plan;
   }
-  RETURN_IF_ERROR(model::check_complete(group));
+  // After a commit without a disk, that disk needs `lvmctl disk reattach`. Only the rescue of a
+  // volume is worth that.
+  if (!concerns_seal(request) || lv.disk_access >= model::DiskAccess::kStale)
+    RETURN_IF_ERROR(model::check_complete(group));
   lvm::LvmCommand command = tags_command(group.name, lv.name, added, removed);
   RETURN_IF_ERROR(command.line());
   plan.commands.push_back(std::move(command));
