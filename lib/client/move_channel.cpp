@@ -37,7 +37,8 @@ void set_channel_timeouts(int socket) {
     static_cast<void>(::setsockopt(socket, SOL_SOCKET, option, &second, sizeof second));
 }
 
-Status relay(Channel& from, Channel& to, const Proceed& proceed) {
+Status relay(Channel& from, Channel& to, const Proceed& proceed,
+             std::chrono::steady_clock::time_point* active_at) {
   std::vector<char> buffer(std::size_t{128} << 10U);
   for (;;) {
     RETURN_IF_ERROR(proceed());
@@ -45,6 +46,7 @@ Status relay(Channel& from, Channel& to, const Proceed& proceed) {
     if (!count && count.error().code == Code::kOutOfRange) return {};
     RETURN_IF_ERROR(count);
     RETURN_IF_ERROR(write_fully(to, std::span{buffer}.first(*count), proceed));
+    if (*count != 0 && active_at != nullptr) *active_at = std::chrono::steady_clock::now();
   }
 }
 

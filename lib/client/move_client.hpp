@@ -39,8 +39,9 @@ void set_channel_timeouts(int socket);
 // Called at least once a second during a wait. An error ends the wait.
 using Proceed = std::function<Status()>;
 
-// Copies all bytes until `from` ends.
-[[nodiscard]] Status relay(Channel& from, Channel& to, const Proceed& proceed);
+// Copies all bytes until `from` ends. Keeps the time of the last ones in `active_at`.
+[[nodiscard]] Status relay(Channel& from, Channel& to, const Proceed& proceed,
+                           std::chrono::steady_clock::time_point* active_at = nullptr);
 
 // Exchange a RoundRequest or a RoundOffer, with its length before it. A received message is
 // untrusted, and has at most 4 KiB.

@@ -132,7 +132,10 @@ void MoveTask::finish() {
   deliver(nullptr);
   // lvmd removes the snapshots of a removed volume itself.
   if (client_ && is_source_ && !stop_.stop_requested())
-    static_cast<void>(client_->remove_snapshots());
+    if (const Status removed = client_->remove_snapshots();
+        !removed && removed.error().code != Code::kNotFound)
+      log::warning(fmt::format("{}: move {}: remove its snapshots with lvmctl: {}", to_string(key_),
+                               status_.id, removed.error().message));
   client_.reset();
 }
 

@@ -17,6 +17,10 @@ constexpr seconds kIdleBeforeSeal{30};
 // The source responds after this time even if no round is due, so that both ends stay in contact.
 constexpr seconds kLongestOfferWait{20};
 
+bool is_published(const LogicalVolume& object) {
+  return object.status.csi && object.status.csi->publications > 0;
+}
+
 }  // namespace
 
 Status MoveTask::end_source(MoveAction action) {
@@ -74,6 +78,8 @@ Status MoveTask::serve() {
   const client::Proceed has_room = [&, checked_at = Clock::now()]() mutable -> Status {
     if (offer.last() || Clock::now() - checked_at < kMoveProgressInterval) return proceed();
     checked_at = Clock::now();
+    // The disk of the target may hang for hours.
+    if (checked_at - connected_at_ > kLongestSilence) end_turn();
     ASSIGN_OR_RETURN(const auto now, client_->state());
     if (!now.pool_problem().empty())
       return fail(Code::kResourceExhausted, "{}", now.pool_problem());
@@ -82,7 +88,7 @@ Status MoveTask::serve() {
   const Status sent = client_->send(offer, is_wanted, [&](client::Channel& stream) -> Status {
     status_.message.clear();
     RETURN_IF_ERROR(announce());
-    const Status relayed = client::relay(stream, *target, has_room);
+    const Status relayed = client::relay(stream, *target, has_room, &connected_at_);
     target.reset();
     return relayed;
   });
@@ -96,13 +102,17 @@ Result<v1::RoundOffer> MoveTask::await_round(const v1::RoundRequest& request, bo
     ASSIGN_OR_RETURN(const auto object, current());
     RETURN_IF_ERROR(seal_if_permitted(object, request.synced()));
     const bool is_queued = is_thin && status_.state != MoveState::kSealed && !take_turn(request);
-    const bool is_due = !is_queued && (!request.synced() || Clock::now() >= next_round_);
+    // The last round would have to wait for one that begins between the end of a pod and the seal.
+    const bool is_closing = !is_published(object) && Clock::now() - used_at_ < kIdleBeforeSeal;
+    const bool is_due =
+        !is_queued && (!request.synced() || (!is_closing && Clock::now() >= next_round_));
     if (is_due) next_round_ = Clock::now() + client::kRoundInterval;
     auto offer = client_->offer(request, is_due, object.spec.move_to->bytes_per_second);
     // Not even an interrupted round resumes.
     if (offer && is_queued) offer->clear_name();
     if (!offer || !offer->name().empty()) return offer;
-    if ((!request.synced() && !is_queued) || Clock::now() >= deadline) {
+    const bool has_news = is_due && !offer->without_rounds().empty();
+    if ((!request.synced() && !is_queued) || has_news || Clock::now() >= deadline) {
       status_.message.clear();
       return offer;
     }
@@ -126,11 +136,10 @@ void MoveTask::end_turn() {
 
 Status MoveTask::seal_if_permitted(const LogicalVolume& object, bool is_synced) {
   const MoveAction action = object.spec.move_to->action;
-  const bool is_published = object.status.csi && object.status.csi->publications > 0;
-  if (is_published) used_at_ = Clock::now();
+  if (is_published(object)) used_at_ = Clock::now();
   // The call also repairs a seal that a kill has interrupted.
   if (status_.state != MoveState::kSealed && action != MoveAction::kSealNow) {
-    if (action != MoveAction::kSeal || !is_synced || is_published) return {};
+    if (action != MoveAction::kSeal || !is_synced || is_published(object)) return {};
     if (Clock::now() - used_at_ < kIdleBeforeSeal) {
       ASSIGN_OR_RETURN(const auto body,
                        services_.request({.path = kube::node_path(object.spec.node_name)}));
