@@ -84,6 +84,8 @@ class RetirementPlanner {
     if (text_at(volume, "/spec/accessType") == "ro") {
       if (text_at(volume, "/status/snapshot/phase") == "Succeeded")
         ++plan_.backups;
+      else if (!at(volume, "/status/snapshot").is_null())
+        plan_.left.push_back({name, "an unfinished backup: let it end before you delete the node"});
       else
         plan_.left.push_back(
             {name, "a local snapshot: back it up, or make a claim from it and move that"});

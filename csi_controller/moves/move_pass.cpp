@@ -136,6 +136,25 @@ Status MovePass::ensure_target(Ends& ends) {
   return {};
 }
 
+// A claim can be expanded until its source is linked.
+Status MovePass::follow_expansion(const Ends& ends) {
+  if (ends.is_linked()) return {};
+  const Quantity size = size_of(*ends.source);
+  if (parse_quantity(ends.source->spec.size).value_or(Quantity{}) > size)
+    return fail(Code::kUnavailable, "claim {}: waiting for the end of its expansion",
+                ends.volume.claim);
+  const RequestOutcome expanded = expansion_outcome(*ends.target, size, {});
+  if (expanded && *expanded) return {};
+  if (parse_quantity(ends.target->spec.size).value_or(Quantity{}) < size)
+    RETURN_IF_ERROR(
+        store_.set_size(*ends.target, size, to_timestamp(std::chrono::system_clock::now())));
+  else if (expanded && expanded->error().code == Code::kOutOfRange)
+    return fail(Code::kFailedPrecondition, "claim {}: {}", ends.volume.claim,
+                expanded->error().message);
+  return fail(Code::kUnavailable, "claim {}: waiting for node {} to expand the target",
+              ends.volume.claim, move_.target_node);
+}
+
 Status MovePass::copy() {
   for (Ends& ends : ends_) RETURN_IF_ERROR(ensure_target(ends));
   // Nothing is copied before all targets exist.
@@ -143,6 +162,7 @@ Status MovePass::copy() {
     if (!has_volume(*ends.target))
       return fail(Code::kUnavailable, "claim {}: waiting for node {} to create the target",
                   ends.volume.claim, move_.target_node);
+  for (const Ends& ends : ends_) RETURN_IF_ERROR(follow_expansion(ends));
   // The status tells the kind of downtime before it can begin. A seal would also be useless while
   // a pod still has one of the claims.
   const bool may_seal =

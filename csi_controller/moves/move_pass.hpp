@@ -61,6 +61,7 @@ class MovePass {
 
   // move_pass.cpp
   [[nodiscard]] Status ensure_target(Ends& ends);
+  [[nodiscard]] Status follow_expansion(const Ends& ends);
   [[nodiscard]] Status copy();
   [[nodiscard]] Status direct(Ends& ends, MoveAction action);
   void describe_copy();
@@ -75,6 +76,7 @@ class MovePass {
   [[nodiscard]] Status finish_switch();
   [[nodiscard]] Status replace_persistent_volume(Ends& ends);
   [[nodiscard]] Status bind(const Ends& ends);
+  [[nodiscard]] Result<bool> has_kept_target_node();
   [[nodiscard]] Status release_sources();
   // Destroys the volume, unless the claim's PersistentVolume has its handle. Returns false then.
   [[nodiscard]] Result<bool> discard(const MovedVolume& volume, const LogicalVolume& object);

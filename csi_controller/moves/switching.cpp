@@ -139,13 +139,27 @@ Status MovePass::bind(const Ends& ends) {
   return fail(Code::kUnavailable, "claim {}: waiting for Kubernetes to bind it", ends.volume.claim);
 }
 
+// The claims of a lost node are deleted although their data is wanted, and another machine may
+// then take its name.
+Result<bool> MovePass::has_kept_target_node() {
+  if (!status_.failure.empty()) return false;
+  if (store_.nodes().find(move_.target_node)) return true;
+  ASSIGN_OR_RETURN(const bool exists, store_.node_exists(move_.target_node));
+  if (!exists && std::ranges::any_of(ends_, &Ends::is_linked))
+    status_.message = status_.failure = fmt::format(
+        "node {} was deleted, so only the deletion of this VolumeMove removes the old volumes",
+        move_.target_node);
+  return false;
+}
+
 Status MovePass::release_sources() {
+  ASSIGN_OR_RETURN(const bool has_node, has_kept_target_node());
   bool has_sources = false;
   for (Ends& ends : ends_) {
+    if (!ends.is_linked()) continue;
     // A restored object has another UID, and may have been restored before its claim.
-    if (!ends.is_linked() || ends.source->uid != ends.volume.source_uid) continue;
-    // The claims of a lost node are deleted although their data is wanted.
-    if ((ends.has_claim || !store_.nodes().find(move_.target_node)) && !move_.is_being_deleted) {
+    const bool is_restored = ends.source->uid != ends.volume.source_uid;
+    if ((ends.has_claim || !has_node || is_restored) && !move_.is_being_deleted) {
       has_sources = true;
       continue;
     }

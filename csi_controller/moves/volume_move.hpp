@@ -33,7 +33,8 @@ struct VolumeMoveStatus {
   MovePhase phase = MovePhase::kPending;
   // What the move does or waits for.
   std::string message{};
-  // Why the move cannot succeed. If empty, only its spec or its deletion cancels it.
+  // Why the move cannot succeed. If empty, only its spec or its deletion cancels it. In the phase
+  // Done, why the new volumes may be lost.
   std::string failure{};
   // The columns of `kubectl get`.
   std::string progress{};

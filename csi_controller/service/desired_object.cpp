@@ -218,10 +218,6 @@ bool may_be_same_class(const std::string& one, const std::string& other) {
   return one.empty() || other.empty() || one == other;
 }
 
-std::string source_of(const VolumeRequest& request) {
-  return request.source ? request.source->key.name : std::string{};
-}
-
 Status check_content(const std::string& existing, const std::string& requested) {
   if (existing.empty() || requested == existing || requested == api::kBlockContent) return {};
   if (existing == api::kBlockContent)
@@ -319,7 +315,7 @@ Status check_source(const VolumeRequest& request) {
 }
 
 NewObject desired_volume(const VolumeRequest& request, const std::string& node, Quantity size) {
-  const std::string source = source_of(request);
+  const std::string source = request.source_name();
   NewObject object{.key = request.key,
                    .spec = {.name = request.key.name,
                             .node_name = node,
@@ -359,7 +355,10 @@ Status check_matches_request(const LogicalVolume& object, const VolumeRequest& r
   const VolumeSpec& spec = object.spec;
   if (is_snapshot(object)) return differs(object.key, "it is a snapshot");
   const std::string origin = spec.source + annotation_of(object, api::kCopyOfAnnotation);
-  if (const std::string source = source_of(request); origin != source)
+  // The claim of the source may have moved since the first call.
+  const bool has_moved =
+      request.source && !origin.empty() && origin == request.source->spec.move_from;
+  if (const std::string source = request.source_name(); origin != source && !has_moved)
     return differs(object.key,
                    fmt::format("its source is {}, not {}", quoted(origin), quoted(source)));
   if (!may_be_same_class(spec.device_class, request.parameters.device_class))

@@ -105,6 +105,8 @@ struct VolumeRequest {
   std::int64_t minimum_size = 0;
   // api::kBlockContent, the type of the file system, or empty for any file system.
   std::string content{};
+
+  [[nodiscard]] std::string source_name() const { return source ? source->key.name : ""; }
 };
 
 // A validated CreateSnapshot request.

@@ -253,19 +253,35 @@ Selection snapshots_of(const csi_v1::ListSnapshotsRequest& request, const Object
           }};
 }
 
+// csi-snapshotter repeats its call until a backup is ready, and a move can replace the source
+// meanwhile [C-SNAP-3].
+Result<api::LogicalVolume> find_without_source(ObjectStore& store, const std::string& name,
+                                               const csi_v1::CreateSnapshotRequest& request,
+                                               const Error& error) {
+  if (error.code != Code::kNotFound) return std::unexpected(error);
+  auto found = store.read(name);
+  if (!found && found.error().code != Code::kNotFound) return found;
+  if (found && is_snapshot(*found) && has_volume(*found) && !found->removal_wanted &&
+      annotation_of(*found, kSourceVolumeAnnotation) == request.source_volume_id())
+    return found;
+  return std::unexpected(error);
+}
+
 }  // namespace
 
 Status handle(const csi_v1::CreateSnapshotRequest& request,
               csi_v1::CreateSnapshotResponse& response, ObjectStore& store, const Driver& driver,
               const CallLimit& limit) {
-  ASSIGN_OR_RETURN(auto name, object_name(request.name(), "name"));
+  ASSIGN_OR_RETURN(const auto name, object_name(request.name(), "name"));
   ASSIGN_OR_RETURN(const auto is_online, wants_online_snapshot(request.parameters()));
-  ASSIGN_OR_RETURN(auto source,
-                   require_volume(store, request.source_volume_id(), limit, "source_volume_id"));
-  const SnapshotRequest checked{.key = {.group = driver.group(), .name = std::move(name)},
-                                .source = std::move(source),
-                                .is_online = is_online};
-  ASSIGN_OR_RETURN(const auto snapshot, create_snapshot(store, checked, limit));
+  auto source = require_volume(store, request.source_volume_id(), limit, "source_volume_id");
+  ASSIGN_OR_RETURN(const auto snapshot,
+                   source ? create_snapshot(store,
+                                            {.key = {.group = driver.group(), .name = name},
+                                             .source = *std::move(source),
+                                             .is_online = is_online},
+                                            limit)
+                          : find_without_source(store, name, request, source.error()));
   RETURN_IF_ERROR(check_backup(snapshot));
   *response.mutable_snapshot() = to_snapshot(summarize(snapshot), request.source_volume_id());
   return {};

@@ -189,7 +189,8 @@ class Phases(SimulatedCase):
             self.assert_has(volume, "target")
 
     def test_the_old_copy_outlives_the_claim_of_a_lost_node(self) -> None:
-        """The second move waits for the first. [C-MOVE-1, C-MOVE-5]"""
+        """The second move waits for the first. Another machine takes the name of the lost node.
+        [C-MOVE-1, C-MOVE-5]"""
         move, volume = self.begin("data", "Sealed")
         self.report(volume["target"], "Complete")
         move.wait("Switching", "to retire the old")
@@ -201,6 +202,11 @@ class Phases(SimulatedCase):
         self.client.must("DELETE", f"{CLAIMS}/data")
         self.wait("the target is being deleted",
                   lambda: "deletionTimestamp" in self.read(VOLUMES, volume["target"])["metadata"])
+        move.wait("Done", "node b was deleted")
+        self.nodes.add({"b": 100 * GIB})
+        self.wait("the target is gone", lambda: self.nodes.power_on("b", 100 * GIB)
+                  or not self.read(VOLUMES, volume["target"]))
+        self.kill()
         # The replicas run their passes in order.
         Move(self.plane, "later").create(["data"], "a").wait("Failed")
         self.assertNotIn("deletionTimestamp", self.read(VOLUMES, volume["source"])["metadata"])
@@ -223,6 +229,20 @@ class Phases(SimulatedCase):
             self.client.must("DELETE", f"{CLAIMS}/{move.name}")
         running[0].wait("Failed", "deleted")
         self.wait("no volume is left", lambda: not self.client.items(VOLUMES))
+
+    def test_an_expansion_before_the_copy(self) -> None:
+        """It comes while the node of the target is down. [C-MOVE-2]"""
+        source = self.used_volume("data", "a")["metadata"]["name"]
+        self.nodes.power_off("b")
+        move = Move(self.plane, "data").create(["data"], "b")
+        [volume] = move.wait("Copying", "to create the target")["volumes"]
+        self.client.must("PATCH", f"{VOLUMES}/{source}", {"spec": {"size": "2Gi"}})
+        self.nodes.power_on("b", 100 * GIB)
+        for name, words in ((source, "the end of its expansion"), (volume["target"], "to expand the target")):
+            move.wait("Copying", words)
+            self.assertEqual((self.action(volume), self.read(VOLUMES, name)["spec"]["size"]), ("", "2Gi"))
+            self.client.must("PATCH", f"{VOLUMES}/{name}/status", {"status": {"currentSize": "2Gi"}})
+        self.await_action(volume, "Sync")
 
     def test_refusals(self) -> None:
         """[C-MOVE-1]"""

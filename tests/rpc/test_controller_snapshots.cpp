@@ -99,6 +99,11 @@ TEST_CASE("an online snapshot is ready only when it is stored [C-SNAP-3, C-SNAP-
     object.status.snapshot = stored_snapshot().status.snapshot;
   });
   CHECK(send(*rig.controller, &Stub::CreateSnapshot, request).response.snapshot().ready_to_use());
+  // The claim has moved, and its old copy is removed.
+  rig.objects.drop("pvc-1");
+  CHECK(send(*rig.controller, &Stub::CreateSnapshot, request).response.snapshot().ready_to_use());
+  request.set_source_volume_id("unknown");
+  CHECK(send(*rig.controller, &Stub::CreateSnapshot, request).code() == Code::kNotFound);
 }
 
 TEST_CASE("snapshots are listed by handle, by source and page by page [C-SNAP-5]", "[rpc][csi]") {

@@ -82,6 +82,12 @@ class SimulatedNodes:
         with self._lock:
             self._room.pop(node, None)
 
+    def power_on(self, node: str, room: int) -> None:
+        with self._lock:
+            self._room[node] = room
+        for volume in self._client.items(VOLUMES):
+            self._act(volume)
+
     def delete(self, node: str) -> None:
         self.power_off(node)
         for path in (NODES, CSI_NODES):

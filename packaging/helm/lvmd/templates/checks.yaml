@@ -64,6 +64,14 @@
 {{- fail (print "The upgrade cannot update objects that belong to an earlier release of lvmd. "
       "Transfer them first: " .) }}
 {{- end }}
+{{- if and (not (include "lvmd.moves" .)) (.Capabilities.APIVersions.Has "lvmd.io/v1/VolumeMove") }}
+{{- range (lookup "lvmd.io/v1" "VolumeMove" "" "").items }}
+{{- if .metadata.finalizers }}
+{{- fail (print "Without moves, nothing could end VolumeMove " .metadata.name ". Keep "
+      "moves.enabled, or first delete it, which also removes its old copies.") }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- range $definitions }}
 {{- if and (ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep")
       (or (not (include "lvmd.managesDefinition" (list $ .metadata.name)))

@@ -149,6 +149,16 @@ TEST_CASE("a request that differs from the existing object is refused [C-SAME-1]
   CHECK(difference(check_matches_request(existing, request)).contains("on node n1"));
 }
 
+TEST_CASE("a clone is the same after its source has moved [C-SAME-1]", "[csi][controller]") {
+  auto clone = sample_volume();
+  clone.spec.source = "pvc-0";
+  VolumeRequest request = sample_request();
+  request.source = sample_volume("pvc-0-moved");
+  CHECK(difference(check_matches_request(clone, request)).contains("its source is"));
+  request.source->spec.move_from = "pvc-0";
+  CHECK(check_matches_request(clone, request));
+}
+
 TEST_CASE("a snapshot with the same name must have the same source [C-SAME-2]",
           "[csi][controller]") {
   const SnapshotRequest request{.key = {.name = "snapshot-1"}, .source = sample_volume()};

@@ -121,7 +121,7 @@ spec:
                   description: What the move does or waits for.
                   type: string
                 failure:
-                  description: Why the move cannot succeed.
+                  description: Why the move cannot succeed, or after Done, why its copies may be lost.
                   type: string
                 progress:
                   description: The finished part of the running rounds.
