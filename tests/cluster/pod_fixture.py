@@ -8,6 +8,7 @@ import shutil
 import tempfile
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -69,15 +70,19 @@ class PodFixture(Fixture):
         # Beside the classes of the document, those of the cases.
         installation.install_storage_classes(self.plane)
 
-    def _join(self, own: ClusterNode) -> None:
-        """Gives the node a network and the images in /mnt, and starts its kubelet."""
-        self.nodes, self.node = [own], own.node
-        pod_network.set_up(self.node, self.plane)
+    def _join(self, *nodes: ClusterNode) -> None:
+        """Gives the nodes a network and the images in /mnt, and starts their kubelets."""
+        def join(own: ClusterNode) -> None:
+            pod_network.set_up(own.node, self.plane, nodes.index(own))
+            own.machine.run("set -e; for archive in /mnt/*.oci.tar; do "
+                            "ctr --namespace=k8s.io images import $archive; done",
+                            timeout=_IMPORT_SECONDS, check=True)
+            own.start_kubelet()
+
+        self.nodes, self.node = list(nodes), nodes[0].node
         say("importing the images")
-        own.machine.run("set -e; for archive in /mnt/*.oci.tar; do "
-                        "ctr --namespace=k8s.io images import $archive; done",
-                        timeout=_IMPORT_SECONDS, check=True)
-        own.start_kubelet()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(join, nodes))
 
     def run_block(self, name: str) -> str:
         """Runs the manual's block of this name. Raises KubeError if a command fails."""

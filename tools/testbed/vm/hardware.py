@@ -63,7 +63,7 @@ def arguments(
     forward_ports: Mapping[int, int] | None = None,
 ) -> list[str]:
     """The command line of the machine. With `discard_writes`, writes to disks go to a temporary
-    file and the disks' files stay unchanged. `forward_ports` maps TCP ports of the host's loopback
+    file and the disks' files stay unchanged. `forward_ports` maps ports of the host's loopback
     to ports of the guest.
 
     The network is QEMU's user network, in which the guest reaches the host's loopback as 10.0.2.2.
@@ -88,4 +88,5 @@ def arguments(
 
 
 def _forwards(ports: Mapping[int, int]) -> str:
-    return "".join(f",hostfwd=tcp:127.0.0.1:{host}-:{guest}" for host, guest in ports.items())
+    return "".join(f",hostfwd={protocol}:127.0.0.1:{host}-:{guest}"
+                   for host, guest in ports.items() for protocol in ("tcp", "udp"))

@@ -35,7 +35,7 @@ class Machine:
 
     `build_tree`: a directory with the layout of `/` (from `meson install --destdir`), which is
     installed in the VM as a package would be. `share`: a directory that is readable in the VM at
-    /mnt, with its present content. `forward_ports`: maps TCP ports of the host's loopback to ports
+    /mnt, with its present content. `forward_ports`: maps ports of the host's loopback to ports
     of the guest. `processors`: at most `hardware.PROCESSORS`; the guest's kernel takes the others
     offline. The thread that enters the context must not end before it: QEMU ends with that thread.
     """
