@@ -11,7 +11,12 @@ void CommandLine::add_move_commands() {
   add_volume(move);
   add_class(move, "the new device class");
   move.add_flag("--cancel", moves.cancels, "remove the copy")->excludes("--class");
-  move.add_flag("--force", options_.force, "make an old copy writable again")->needs("--cancel");
+  CLI::Option* const force =
+      move.add_flag("--force", options_.force, "confirm that the other copy is lost")
+          ->excludes("--class");
+  move.add_flag("--complete", moves.completes, "make a copy usable whose source is lost")
+      ->excludes("--cancel")
+      ->needs(force);
 
   CLI::App& retire = command(app_, "retire-node",
                              "move all claims of a Kubernetes node to other nodes", &retire_node);

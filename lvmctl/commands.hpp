@@ -52,6 +52,7 @@ struct ExportOptions {
 struct MoveOptions {
   std::string rate_limit = "100Mi";
   bool cancels = false;
+  bool completes = false;
   // For retire-node.
   std::string node;
   std::vector<std::string> targets;

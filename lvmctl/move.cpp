@@ -131,6 +131,27 @@ Status cancel_move(Daemon& daemon, const Options& options, const Volume& source,
                 fmt::format("Cancelled the move. Volume {} is writable.", source.name()));
 }
 
+Status complete_without_source(const Options& options) {
+  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
+  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
+  ASSIGN_OR_RETURN(const auto copy, find_volume(node, options.volume, ""));
+  if (copy.status.restore().empty())
+    return fail(Code::kFailedPrecondition, "volume {} is not an incomplete copy", copy.name());
+  client::MoveClient move{daemon.connection(), copy.key(), copy.status.restore()};
+  ASSIGN_OR_RETURN(const auto state, move.state());
+  if (state.checkpoint().rounds() == 0)
+    return fail(Code::kFailedPrecondition,
+                "no round of a move has filled volume {}, so it lacks data: restore a backup",
+                copy.name());
+  RETURN_IF_ERROR(move.complete_without_source());
+  return report(daemon, options, copy.key(),
+                fmt::format("Volume {} is usable, but lacks the latest writes{}: check its data.",
+                            copy.name(),
+                            state.checkpoint().partial().empty()
+                                ? ""
+                                : ", and an interrupted round has mixed older and newer blocks"));
+}
+
 Result<client::VolumeName> prepare_target(Daemon& daemon, const v1::NodeStatus& node,
                                           const Options& options, const Volume& source,
                                           const std::optional<Volume>& existing) {
@@ -251,8 +272,9 @@ Status end_without_source(Daemon& daemon, const Options& options, const Volume& 
                 "it is too late to cancel the move: run `lvmctl move {} --class {}` to complete it",
                 name, target.status.device_class());
   return fail(Code::kNotFound,
-              "there is no volume {}: `lvmctl remove {}` removes its incomplete copy", name,
-              target.name());
+              "there is no volume {0}: `lvmctl remove {1}` removes its incomplete copy, and "
+              "`lvmctl move {1} --complete --force` makes that usable",
+              name, target.name());
 }
 
 }  // namespace
@@ -267,6 +289,7 @@ Result<std::uint64_t> parse_rate_limit(const std::string& text) {
 }
 
 Status move_volume(const Options& options) {
+  if (options.moves.completes) return complete_without_source(options);
   if (options.device_class.empty() && !options.moves.cancels)
     return fail(Code::kInvalidArgument, "--class is required: see `lvmctl move --help`");
   ASSIGN_OR_RETURN(const auto rate, parse_rate_limit(options.moves.rate_limit));

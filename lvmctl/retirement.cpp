@@ -58,9 +58,7 @@ class RetirementPlanner {
     for (const Json& move : cluster_.moves)
       if (!is_final(
               value_of(kMovePhases, text_at(move, "/status/phase")).value_or(MovePhase::kPending)))
-        for (const Json& claim : at(move, "/spec/claims"))
-          moving_[fmt::format("{}/{}", text_at(move, "/spec/namespace"), text_at(claim, ""))] =
-              &move;
+        add_running(move);
     for (const Json& pod : cluster_.pods)
       for (const Json& volume : at(pod, "/spec/volumes"))
         if (volume.contains("ephemeral"))
@@ -75,8 +73,23 @@ class RetirementPlanner {
   }
 
  private:
+  void add_running(const Json& move) {
+    const bool arrives = text_at(move, "/spec/targetNode") == options_.moves.node;
+    for (const Json& name : at(move, "/spec/claims")) {
+      const std::string claim =
+          fmt::format("{}/{}", text_at(move, "/spec/namespace"), text_at(name, ""));
+      moving_[claim] = &move;
+      if (arrives)
+        leave(claim, fmt::format("VolumeMove {} has this node as its target, and must end first",
+                                 text_at(move, "/metadata/name")));
+    }
+    for (const Json& volume : at(move, "/status/volumes"))
+      if (arrives) arriving_.insert(text_at(volume, "/target"));
+  }
+
   void classify(const Json& volume) {
     const std::string name = text_at(volume, "/metadata/name");
+    if (arriving_.contains(name)) return;
     const auto bound = by_handle_.find(text_at(volume, "/status/volumeID"));
     const std::string claim = bound == by_handle_.end() ? "" : bound_claim(*bound->second);
     const auto move = moving_.find(claim);
@@ -98,9 +111,8 @@ class RetirementPlanner {
       plan_.left.push_back({claim, "an ephemeral volume, which is deleted with its pod"});
     } else if (move == moving_.end()) {
       claims_[claim] = &volume;
-    } else if (text_at(*move->second, "/spec/targetNode") == options_.moves.node) {
-      leave(claim, "its VolumeMove to another class must end first");
     } else if (const std::string running = text_at(*move->second, "/metadata/name");
+               text_at(*move->second, "/spec/targetNode") != options_.moves.node &&
                std::ranges::count(plan_.running, running) == 0) {
       plan_.running.push_back(running);
     }
@@ -254,6 +266,8 @@ class RetirementPlanner {
   std::map<std::string, const Json*> moving_;
   std::map<std::string, const Json*> claims_;
   std::set<std::string> ephemeral_;
+  // The targets of running moves to this node.
+  std::set<std::string> arriving_;
   // The bytes that the plan moves to each node.
   std::map<std::string, std::uint64_t> received_;
   Retirement plan_;

@@ -37,6 +37,10 @@ using kube::member;
 using kube::string_member;
 using nlohmann::json;
 
+bool MovePass::Ends::is_published() const {
+  return source && source->status.csi && source->status.csi->publications > 0;
+}
+
 bool MovePass::Ends::is_linked() const {
   return source && source->spec.move_to && source->spec.move_to->name == volume.target;
 }
@@ -166,9 +170,7 @@ Status MovePass::copy() {
   // The status tells the kind of downtime before it can begin. A seal would also be useless while
   // a pod still has one of the claims.
   const bool may_seal =
-      status_.phase >= MovePhase::kSynced && std::ranges::none_of(ends_, [](const Ends& ends) {
-        return ends.source->status.csi.value_or(CsiStatus{}).publications > 0;
-      });
+      status_.phase >= MovePhase::kSynced && std::ranges::none_of(ends_, &Ends::is_published);
   for (Ends& ends : ends_) {
     RETURN_IF_ERROR(direct(ends, may_seal ? MoveAction::kSeal : MoveAction::kSync));
     if (const std::string& limits = ends.source->spec.io_limits;
@@ -224,23 +226,29 @@ void MovePass::describe_copy() {
   status_.message =
       activity.empty() ? "waiting until the source node has copied other volumes" : activity;
   is_idle_ = activity.empty() && problem.empty();
-  if (are_synced || !without_rounds.empty())
-    status_.downtime = without_rounds.empty() ? "FollowsWrites" : "FollowsSize";
-  if (are_synced)
-    status_.message = fmt::format(
-        "waiting for the pods to stop: drain node {}. {}", ends_.front().volume.source_node,
-        without_rounds.empty() ? "The downtime follows the recent writes"
-                               : fmt::format("The downtime follows the size ({})", without_rounds));
   const auto is_sealed = [](const Ends& ends) {
     return ends.of_source().state == MoveState::kSealed;
   };
-  if (std::ranges::any_of(ends_, is_sealed)) {
+  const bool has_seal = std::ranges::any_of(ends_, is_sealed);
+  // A complete target no longer says that it had no rounds.
+  if ((are_synced && !has_seal) || !without_rounds.empty())
+    status_.downtime = without_rounds.empty() ? "FollowsWrites" : "FollowsSize";
+  if (are_synced)
+    status_.message = fmt::format(
+        "{} node {}. {}",
+        std::ranges::any_of(ends_, &Ends::is_published)
+            ? "waiting for the pods to stop: drain"
+            : "waiting briefly for a pod that may start on",
+        ends_.front().volume.source_node,
+        without_rounds.empty() ? "The downtime follows the recent writes"
+                               : fmt::format("The downtime follows the size ({})", without_rounds));
+  if (has_seal) {
     const auto open = std::ranges::find_if_not(ends_, is_sealed);
     status_.phase = MovePhase::kSealed;
     status_.message =
         open == ends_.end()
             ? "copying the closed volumes"
-            : fmt::format("claim {}: waiting for its pod to stop, while other claims are sealed",
+            : fmt::format("claim {}: waiting until it is closed, while other claims are sealed",
                           open->volume.claim);
     is_idle_ = false;
   }
@@ -290,9 +298,9 @@ Status MovePass::await_stop(const Ends& ends) {
   const auto bound = store_.read_persistent_volume(ends.volume.persistent_volume);
   if (!bound && bound.error().code == Code::kNotFound) return {};
   return fail(Code::kUnavailable,
-              "claim {}: its volume is gone, so LogicalVolume {} may be the only copy: delete the "
-              "claim, or that object",
-              ends.volume.claim, ends.volume.target);
+              "claim {}: its volume is gone, so LogicalVolume {} may be the only copy: to use it, "
+              "run `lvmctl move {} --complete --force` on node {}; otherwise delete the claim",
+              ends.volume.claim, ends.volume.target, ends.target->volume_id(), move_.target_node);
 }
 
 Status MovePass::cancel() {

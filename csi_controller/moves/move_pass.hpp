@@ -41,6 +41,7 @@ class MovePass {
     [[nodiscard]] bool is_linked() const;
     [[nodiscard]] bool has_target() const { return target && !target->removal_wanted; }
     [[nodiscard]] bool is_complete() const;
+    [[nodiscard]] bool is_published() const;
     [[nodiscard]] MoveStatus of_source() const;
     [[nodiscard]] MoveStatus of_target() const;
     [[nodiscard]] Failure awaiting_source(std::string_view what) const;

@@ -306,6 +306,12 @@ v1::RoundRequest MoveClient::request(const v1::MoveState& target) {
   return request;
 }
 
+Status MoveClient::complete_without_source() {
+  v1::UpdateMoveRequest request;
+  request.mutable_complete()->set_unknown(true);
+  return update(std::move(request));
+}
+
 Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_second,
                            Channel& from,
                            const std::function<Status(const v1::Progress&)>& report) {

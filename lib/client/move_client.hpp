@@ -82,6 +82,9 @@ class MoveClient {
 
   [[nodiscard]] static v1::RoundRequest request(const v1::MoveState& target);
 
+  // Makes the target usable as it is, without a last round.
+  [[nodiscard]] Status complete_without_source();
+
   // Writes the round, and records how far it has come, also after a failure. After the last round
   // the target is complete. `offer` is untrusted. Calls `report` about once a second. Returns
   // FailedPrecondition without a reason if the target can never hold the source.

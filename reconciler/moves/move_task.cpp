@@ -109,9 +109,9 @@ void MoveTask::step(const LogicalVolume& object, const std::stop_token& stop) {
   failures_ = done ? 0 : failures_ + 1;
   if (done) return;
   // lvmd gives the same reason for a snapshot that it has removed.
-  if (is_source_ && client_ && done.error().reason == reason::kVolumeNotFound)
+  if (client_ && done.error().reason == reason::kVolumeNotFound)
     if (const auto own = client_->state(); !own && own.error().reason == reason::kVolumeNotFound)
-      status_.state = MoveState::kLost;
+      status_.state = is_source_ ? MoveState::kLost : MoveState::kRefused;
   // Other sources must not wait for a move that keeps failing.
   if (failures_ > 1) end_turn();
   // The first failure is often the restart of the other end.

@@ -4,8 +4,11 @@ cases write what the nodes would report. The ids in brackets are rules of docs/i
 from __future__ import annotations
 
 import json
+import tempfile
+from pathlib import Path
 from typing import Any
 
+from tests import documents
 from tests.e2e.kubernetes_document import run_block
 from tools.testbed import paths
 from tools.testbed.cluster import simulation
@@ -128,7 +131,8 @@ class Phases(SimulatedCase):
         self.kill()
         self.await_action(volume, "Seal")
         self.report(volume["source"], "Sealed")
-        move.wait("Sealed")
+        self.report(volume["target"], "Synced", withoutRounds=None, rounds=7)
+        self.assertEqual(move.wait("Sealed", holds=lambda status: status["rounds"] == 7)["downtime"], "FollowsSize")
         self.kill()
 
         policy = json.dumps({"apiVersion": "v1", "kind": "List", "items": _NO_NEW_VOLUMES})
@@ -211,6 +215,19 @@ class Phases(SimulatedCase):
         Move(self.plane, "later").create(["data"], "a").wait("Failed")
         self.assertNotIn("deletionTimestamp", self.read(VOLUMES, volume["source"])["metadata"])
 
+    def test_the_return_to_the_old_copy(self) -> None:
+        """By the commands of the guide. [C-MOVE-5]"""
+        move, volume = self.begin("data-db-0", "Sealed")
+        self.finish(move, volume)
+        said = run_block(self.plane, documents.block("move-return").replace("shop", "default"),
+                         Path(self.enterContext(tempfile.TemporaryDirectory())),
+                         SOURCE=volume["source"], VOLUME_ID=volume["sourceVolumeID"], NODE="a")
+        self.assertEqual(said.returncode, 0, said.stdout)
+        move.delete()
+        self.await_action(volume, "")
+        self.assertNotIn("deletionTimestamp", self.read(VOLUMES, volume["source"])["metadata"])
+        self.assert_has(volume, "source")
+
     def test_a_new_move_continues_an_abandoned_one(self) -> None:
         """[C-MOVE-1]"""
         move, volume = self.begin("data", "Sealed")
@@ -278,6 +295,11 @@ class Phases(SimulatedCase):
         self.assertRegex(said.stdout, r"(?s)default/pinned .*b: pod pinned selects other nodes.*"
                          r"Move one, two \(2Gi.*pod both\) to node b.*Move unused .*without a pod")
         self.assertEqual(self.client.items(MOVES), [])
+        self.begin("arriving", "Copying")
+        said = run_block(self.plane, f"{paths.INSTALL_TREE}/usr/bin/lvmctl retire-node b --dry-run")
+        self.assertEqual(said.returncode, 1, said.stdout)
+        self.assertRegex(said.stdout, "default/arriving .*has this node as its target")
+        self.assertNotIn("without a claim", said.stdout)
 
     def remove_everything(self) -> None:
         for move in self.client.items(MOVES):

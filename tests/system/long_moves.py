@@ -11,7 +11,7 @@ from tests import documents
 from tools.testbed.grpc_call import call
 
 from .disk_host import DISKS, DiskHost, disk_host
-from .lvmctl_host import CONFIG, FAILED, MIB, MOUNTS
+from .lvmctl_host import CONFIG, FAILED, MIB, MOUNTS, NOT_FOUND
 
 _CLASSES = f"""\
 device-classes:
@@ -252,6 +252,21 @@ def test_cancellations_that_could_remove_the_wrong_copy(host: DiskHost) -> None:
     host.refuses("move twin --cancel", FAILED, "too late")
     host.ctl("move twin --class thin")
     assert digest(host, "/dev/vg/twin", 8) == expected
+
+
+def test_a_copy_outlives_its_source(host: DiskHost) -> None:
+    """[P-MOVE-3]"""
+    expected = raw(host, "lost", 4)
+    host.shell("systemd-run --collect --unit keeper -p StandardInput=file:/dev/vg/lost --service-type exec sleep 999")
+    start(host, "lost --class far", "in sync")
+    host.shell("systemctl stop move; systemctl stop keeper")
+    host.until("lvremove -qfy vg/lost")
+    host.until("! lvmctl describe lost")
+    [copy] = re.findall("`lvmctl remove (.*?)`", host.ctl("move lost --class far", NOT_FOUND).errors)
+    host.ctl(f"move {copy} --complete --force")
+    host.ctl("move lost --class far")
+    assert digest(host, "/dev/far/lost", 4) == expected
+    host.refuses("move lost --complete --force", FAILED, "not an incomplete copy")
 
 
 def test_a_copy_resumes_after_a_power_cut(host: DiskHost) -> None:
