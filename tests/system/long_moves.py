@@ -11,7 +11,7 @@ from tests import documents
 from tools.testbed.grpc_call import call
 
 from .disk_host import DISKS, DiskHost, disk_host
-from .lvmctl_host import CONFIG, FAILED, MIB, MOUNTS, NOT_FOUND
+from .lvmctl_host import CONFIG, FAILED, MIB, MOUNTS, NOT_FOUND, UNAVAILABLE
 
 _CLASSES = f"""\
 device-classes:
@@ -290,5 +290,5 @@ def test_a_group_that_lacks_a_disk(host: DiskHost) -> None:
     host.shell(f"vgextend -q vg {DISKS[2]}")
     host.pull(DISKS[2])
     host.await_status("is missing")
-    host.refuses("move stranded --class far", FAILED, "lvmctl disk replace")
+    host.refuses("move stranded --class far", UNAVAILABLE, "lvmctl disk replace")
     assert "writable" in host.ctl("describe stranded").out
