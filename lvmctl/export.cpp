@@ -185,7 +185,8 @@ std::string object_problem(const v1::VolumeStatus& status) {
     return "it belongs to the host or to a directory of manifests";
   if (status.read_only() ? !is_uuid(status.name()) : !is_label_value(status.name()))
     return "its name cannot be a volume ID: rename it to a UUID";
-  if (!status.restore().empty()) return "its restore or its move is not complete";
+  if (!status.restore().empty())
+    return "it is incomplete: let its move end, or restore the backup again";
   return {};
 }
 

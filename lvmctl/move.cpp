@@ -144,12 +144,11 @@ Status complete_without_source(const Options& options) {
                 "no round of a move has filled volume {}, so it lacks data: restore a backup",
                 copy.name());
   RETURN_IF_ERROR(move.complete_without_source());
+  // The checkpoint does not always show that the last round has begun.
   return report(daemon, options, copy.key(),
-                fmt::format("Volume {} is usable, but lacks the latest writes{}: check its data.",
-                            copy.name(),
-                            state.checkpoint().partial().empty()
-                                ? ""
-                                : ", and an interrupted round has mixed older and newer blocks"));
+                fmt::format("Volume {} is usable, but lacks the latest writes. If a round was "
+                            "interrupted, it mixes older and newer blocks: check its data.",
+                            copy.name()));
 }
 
 Result<client::VolumeName> prepare_target(Daemon& daemon, const v1::NodeStatus& node,
