@@ -14,6 +14,7 @@ controller_service = static_library(
   'node_cleanup.cpp',
   'object_feed.cpp',
   'object_summary.cpp',
+  'parameters.cpp',
   'placement.cpp',
   'protection.cpp',
   'requests.cpp',

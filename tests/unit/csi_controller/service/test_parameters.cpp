@@ -1,5 +1,5 @@
-#include "csi_controller/service/desired_object.hpp"
 #include "csi_controller/service/driver.hpp"
+#include "csi_controller/service/parameters.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 using namespace lvmd;
