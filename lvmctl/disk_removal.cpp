@@ -41,7 +41,9 @@ class Removal {
       add("Wait until the mirrors are in sync", &Removal::wait);
     RETURN_IF_ERROR(ctl::apply(options_, steps_));
     // A disk can also turn out to be unreadable during the move.
-    return !rebuilds_ && !staying_.empty() && !options_.dry_run ? wait() : Status{};
+    if (!rebuilds_ && !staying_.empty() && !options_.dry_run) RETURN_IF_ERROR(wait());
+    if (!steps_.empty() && !options_.dry_run) note("All steps are complete.");
+    return {};
   }
 
  private:

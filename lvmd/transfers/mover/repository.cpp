@@ -36,7 +36,7 @@ StepResult<void> check_repository_access(const Task& task) {
 std::unexpected<TransferFailure> no_repository(const internal::MoverJob& job,
                                                const Supervision& supervision) {
   return failed(supervision.code(), cause::kRepositoryNotFound,
-                fmt::format("there is no repository at {}: correct repository.location",
+                fmt::format("there is no repository at {}: correct the bucket or the path",
                             job.repository().location()));
 }
 

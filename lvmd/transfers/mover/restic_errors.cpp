@@ -121,7 +121,7 @@ constexpr auto kPhrases = std::to_array<Phrase>({
     {cause::kWrongPassword, "wrong password for repository {}: correct credentials.password"},
     {cause::kLocked,
      "another process has held a lock on repository {} for 5 minutes: retry when it finishes"},
-    {cause::kRepositoryNotFound, "there is no repository at {}: correct repository.location"},
+    {cause::kRepositoryNotFound, "there is no repository at {}: correct the bucket or the path"},
     {cause::kRepositoryFull, "repository {} has no space left: add space there"},
     {cause::kNoSpace, "the volume is too small for the backup: restore onto a larger one"},
     {cause::kSnapshotNotFound,
