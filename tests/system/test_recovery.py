@@ -89,14 +89,24 @@ class Recovery(RecoveryCase):
         self.assertNotIn("vg_n/large", self.node.shell("lvmd health"))
 
     def test_an_activation_that_fails_after_a_boot_shows_in_health(self) -> None:
+        """[P-REPAIR-1]: another device has the name of the volume's device."""
+        self.create("blocked", "thick")
+        self.node.shell("systemctl stop lvmd.service; lvchange -an vg_n/blocked; "
+                        "dmsetup create vg_n-blocked --table '0 8 zero'; "
+                        "rm -f /run/lvmd/vg_n.activated; systemctl start lvmd.service")
+        self.until("lvmd health | grep -q 'cannot activate vg_n/blocked'")
+        self.node.shell("dmsetup remove --retry vg_n-blocked; lvchange -ay vg_n/blocked")
+        self.until("! lvmd health | grep -q vg_n/blocked")
+        self.remove("blocked", "thick")
+
+    def test_the_volumes_of_a_pool_that_fails_its_check_are_activated_later(self) -> None:
         """[P-REPAIR-1]"""
         self.create("unchecked", "thin")
         with self.lvm_settings('global { thin_check_executable = "/bin/false" }'):
             self.node.shell("systemctl stop lvmd.service; lvchange -an vg_n/unchecked vg_n/pool; "
                             "rm -f /run/lvmd/vg_n.activated; systemctl start lvmd.service")
-            self.until("lvmd health | grep -q 'cannot activate vg_n/unchecked'")
-        self.node.shell("lvchange -ay vg_n/unchecked")
-        self.until("! lvmd health | grep -q vg_n/unchecked")
+            self.until("lvmd health | grep -q 'cannot activate thin pool vg_n/pool'")
+        self.until("test -b /dev/vg_n/unchecked && lvmd health")
         self.remove("unchecked", "thin")
 
     def test_a_removal_that_the_kernel_did_not_follow(self) -> None:
