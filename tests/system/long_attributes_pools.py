@@ -61,7 +61,7 @@ def assert_journal_kept(host: PoolHost, name: str = "a") -> None:
 
 @pytest.mark.parametrize("flag", ["needs_recovery", "-needs_recovery"])
 def test_staging_in_a_full_pool_keeps_the_journal(host: PoolHost, flag: str) -> None:
-    """[P-MOUNT-29]"""
+    """The refusal does not mark the file system as damaged. [P-MOUNT-29]"""
     host.shell("systemctl stop lvmd; systemctl start lvmd-csi.socket")
     host.reconfigure(CLASSES + "csi: {}\n")
     fill_beside_a_journal(host)
@@ -90,7 +90,8 @@ def test_an_unmount_keeps_the_journal_for_a_mount_by_hand(host: PoolHost) -> Non
     """Only the kernel of Debian 13 clears the flag. [P-MOUNT-29]"""
     fill_beside_a_journal(host)
     host.run("lvmctl unmount a")
-    relieve(host)
+    # `lvmctl status` keeps failing, because the unmount has recorded a write error.
+    host.shell("lvextend -q -L 1G vg/fixed")
     host.shell("! findmnt /dev/vg/a && mount /dev/vg/a /media")
     assert_journal_kept(host)
 
