@@ -94,14 +94,6 @@ bool is_journal_empty(const Device& volume) {
   return start == std::string::npos || text[start] == '0';
 }
 
-// The usual cause is a full pool, so these errors do not report the file system as damaged.
-std::string journal_advice(const Device& volume) {
-  return fmt::format(
-      "Make space in its pool or repair the disk, and try again. Only if that does not help, run "
-      "`lvmctl repair {}`",
-      volume.name);
-}
-
 // If an unmount cannot empty the journal, Linux 6.12 records an error, but clears needs_recovery.
 // The next mount would then discard the journal, with changes that fsync(2) has confirmed.
 Status keep_journal(const Device& volume) {
@@ -115,10 +107,9 @@ Status keep_journal(const Device& volume) {
   ASSIGN_OR_RETURN(superblock, read_superblock(volume));
   if (needs_recovery(superblock)) return {};
   return fail(Code::kFailedPrecondition,
-              "a mount would discard the journal of volume {}, and debugfs cannot prevent that: "
-              "{}. {}",
-              volume.name, done.output, journal_advice(volume))
-      .because(reason::kMountRefused);
+              "a mount would discard the journal of volume {}, and debugfs cannot prevent that: {}",
+              volume.name, done.output)
+      .because(reason::kFileSystemDamaged);
 }
 
 // e2fsck discards a journal that it cannot replay, as in a full pool. The kernel keeps it.
@@ -127,9 +118,12 @@ Status replay_journal(const Device& volume) {
   if (!needs_recovery(superblock)) return {};
   ASSIGN_OR_RETURN(const bool replayed, replay_in_kernel(volume, "ext4", "errors=remount-ro"));
   if (replayed) return {};
-  return fail(Code::kFailedPrecondition, "the kernel cannot replay the journal of volume {}. {}",
-              volume.name, journal_advice(volume))
-      .because(reason::kMountRefused);
+  return fail(
+             Code::kFailedPrecondition,
+             "the kernel cannot replay the journal of volume {}, because the journal is damaged or "
+             "a disk fails",
+             volume.name)
+      .because(reason::kFileSystemDamaged);
 }
 
 Status check(const Device& volume) {

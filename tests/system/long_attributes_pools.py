@@ -59,17 +59,47 @@ def assert_journal_kept(host: PoolHost, name: str = "a") -> None:
     assert host.shell(f"cat $(findmnt -nfo TARGET /dev/vg/{name})/file200/data") == "kept"
 
 
+def serve_csi(host: PoolHost) -> None:
+    host.shell("systemctl stop lvmd; systemctl start lvmd-csi.socket")
+    host.reconfigure(CLASSES + "csi: {}\n")
+
+
 @pytest.mark.parametrize("flag", ["needs_recovery", "-needs_recovery"])
 def test_staging_in_a_full_pool_keeps_the_journal(host: PoolHost, flag: str) -> None:
     """The refusal does not mark the file system as damaged. [P-MOUNT-29]"""
-    host.shell("systemctl stop lvmd; systemctl start lvmd-csi.socket")
-    host.reconfigure(CLASSES + "csi: {}\n")
+    serve_csi(host)
     fill_beside_a_journal(host)
     unmount_with(host, flag)
     assert host.stage("a", None).code == "FAILED_PRECONDITION"
     relieve(host)
     ok(host.stage("a", None))
     assert_journal_kept(host)
+
+
+def test_a_check_that_fails_in_a_full_pool_is_not_damage(host: PoolHost) -> None:
+    """Because of the snapshot, each write of e2fsck needs a new chunk. [P-MOUNT-29]"""
+    serve_csi(host)
+    host.shell(f"echo 2 >{NO_SPACE_TIMEOUT}")
+    host.volume("a", "256Mi", "fixed", "ext4")
+    unmount_with(host, "-needs_recovery")
+    host.ctl("create filler 1Gi --class fixed")
+    ok(host.snapshot("a", "shared", "fixed"))
+    host.shell("! dd if=/dev/zero of=/dev/vg/filler bs=1M count=200 oflag=direct")
+    assert "make space in the pool" in host.stage("a", None).message
+    relieve(host)
+    ok(host.stage("a", None))
+
+
+def test_a_journal_that_is_damaged_is_reported(host: PoolHost) -> None:
+    """[P-MOUNT-29, P-COND-4]"""
+    serve_csi(host)
+    host.volume("a", "256Mi", "fixed", "ext4")
+    unmount_with(host, "needs_recovery")
+    host.shell("debugfs -w -n -R 'zap_block -f <8> 0' /dev/vg/a")
+    assert "`lvmctl repair vg/a`" in host.stage("a", None).message
+    host.until("lvmctl status | grep 'the file system is damaged'")
+    host.ctl("repair a --yes")
+    ok(host.stage("a", None))
 
 
 def test_a_backup_and_a_mount_keep_a_journal_without_its_flag(host: PoolHost) -> None:

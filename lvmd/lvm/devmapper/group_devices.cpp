@@ -5,6 +5,7 @@
 
 #include "lib/base/files.hpp"
 #include "lvmd/lvm/devmapper/crypt_mapping.hpp"
+#include "lvmd/lvm/devmapper/target_status.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::devmapper {
@@ -56,6 +57,16 @@ class Resumer {
   std::set<std::uint64_t> seen_;
   std::vector<std::string> resumed_;
 };
+
+// Returns all devices on which the device depends, directly or indirectly.
+Result<std::vector<std::uint64_t>> all_below(DmControl& control, dev_t device) {
+  ASSIGN_OR_RETURN(auto below, control.dependencies(device));
+  for (std::size_t i = 0; i < below.size(); ++i) {
+    ASSIGN_OR_RETURN(const auto further, control.dependencies(below[i]));
+    below.insert(below.end(), further.begin(), further.end());
+  }
+  return below;
+}
 
 }  // namespace
 
@@ -142,13 +153,21 @@ Result<bool> is_closed(dev_t volume) {
 
 Result<bool> is_connected(dev_t volume) {
   ASSIGN_OR_RETURN(auto control, DmControl::open());
-  ASSIGN_OR_RETURN(auto below, control.dependencies(volume));
-  for (std::size_t i = 0; i < below.size(); ++i) {
-    if (has_left(below[i])) return false;
-    ASSIGN_OR_RETURN(const auto further, control.dependencies(below[i]));
-    below.insert(below.end(), further.begin(), further.end());
+  ASSIGN_OR_RETURN(const auto below, all_below(control, volume));
+  return !below.empty() && std::ranges::none_of(below, has_left);
+}
+
+Result<bool> is_in_unwritable_pool(dev_t volume) {
+  ASSIGN_OR_RETURN(auto control, DmControl::open());
+  ASSIGN_OR_RETURN(const auto below, all_below(control, volume));
+  for (const std::uint64_t number : below) {
+    ASSIGN_OR_RETURN(const auto info, control.info(number));
+    if (!info || !info->uuid.ends_with("-tpool")) continue;
+    ASSIGN_OR_RETURN(const auto status, control.status(number));
+    ASSIGN_OR_RETURN(const auto pool, parse_thin_pool_status(status));
+    if (pool.out_of_data_space || pool.read_only || pool.failed) return true;
   }
-  return !below.empty();
+  return false;
 }
 
 }  // namespace lvmd::devmapper

@@ -55,4 +55,7 @@ struct GroupDevice {
 // Returns true if the device and all devices below it refer only to devices that the host has.
 [[nodiscard]] Result<bool> is_connected(dev_t volume);
 
+// Returns true if a thin pool below the device is full or read-only, or has failed.
+[[nodiscard]] Result<bool> is_in_unwritable_pool(dev_t volume);
+
 }  // namespace lvmd::devmapper

@@ -21,6 +21,7 @@
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/filesystem/mount_table/mount_arguments.hpp"
 #include "lvmd/filesystem/mount_table/mount_table.hpp"
+#include "lvmd/lvm/devmapper/group_devices.hpp"
 #include "lvmd/mounts/mounter/bind.hpp"
 #include "lvmd/mounts/mounter/directory.hpp"
 #include "lvmd/mounts/mounter/faults.hpp"
@@ -59,7 +60,7 @@ class Mounting {
       ASSIGN_OR_RETURN(const auto found, mountable_content(volume_, request_.content));
       fs_type_ = found.fs_type;
       if (found.is_new && volume_.record_first) return awaiting_record();
-      RETURN_IF_ERROR(check_content());
+      if (const Status checked = check_content(); !checked) return failed_check(checked.error());
     }
     for (int round = 0; round < kMaxRounds; ++round) {
       auto done = mount_on_directory();
@@ -101,6 +102,18 @@ class Mounting {
     if (type->enable_features == nullptr) return {};
     if (!request_.check) return type->enable_features(volume_.device(), {});
     return type->enable_features(volume_.device(), request_.options.file_system);
+  }
+
+  // The kernel and the tools take the I/O errors of a full pool for damage [P-MOUNT-29].
+  Failure failed_check(const Error& error) const {
+    if (error.reason != reason::kFileSystemDamaged ||
+        !devmapper::is_in_unwritable_pool(filesystem::to_dev_t(volume_.number)).value_or(false))
+      return Failure{error};
+    return fail(Code::kFailedPrecondition,
+                "the file system of volume {} needs a recovery, but its thin pool does not accept "
+                "writes: make space in the pool or repair the pool, and try again",
+                volume_.name)
+        .because(reason::kMountRefused);
   }
 
   // Returns the mount at `path` if it is what the job requests, or nothing if nothing is mounted
