@@ -17,6 +17,8 @@ _GONE_SECONDS = 300
 
 class Case(FixtureCase):
     fixture: fixture.Fixture
+    limit_seconds = 300.0
+    """The start of a pod includes provisioning and staging, and kubelet's backoff is up to 122 s."""
     mode = "Filesystem"
     """The mode of the case's volume."""
     manifests = MANIFESTS

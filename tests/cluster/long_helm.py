@@ -15,14 +15,13 @@ from tools.testbed.cluster.objects import PATH
 from tools.testbed.vm.cluster import IMAGE
 
 from . import helm_fixture
-from .pod_case import TAKE_OVER_SECONDS, THICK, PodCase
+from .pod_case import THICK, PodCase
 
 pytestmark = TIMEOUT
 
 
 class Helm(PodCase):
     fixture: helm_fixture.HelmFixture
-    limit_seconds = TAKE_OVER_SECONDS
 
     @classmethod
     def setUpClass(cls) -> None:

@@ -9,7 +9,7 @@ from tools.testbed.cluster.fixtures import kept
 from tools.testbed.cluster.objects import PATH
 
 from .helm_fixture import HelmFixture
-from .pod_case import TAKE_OVER_SECONDS, THICK, THIN, PodCase
+from .pod_case import THICK, THIN, PodCase
 
 pytestmark = TIMEOUT
 
@@ -24,7 +24,6 @@ class PreviousFixture(HelmFixture):
 
 class Upgrade(PodCase):
     fixture: PreviousFixture
-    limit_seconds = TAKE_OVER_SECONDS
 
     @classmethod
     def setUpClass(cls) -> None:

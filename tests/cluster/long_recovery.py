@@ -23,8 +23,6 @@ _CHECKSUMS = f"sha256sum /plain/file /secret/file; head -c 1048576 {DEVICE} | sh
 
 
 class Clusters(RecoveryCase):
-    limit_seconds = 240
-
     def test_a_restored_etcd(self) -> None:
         """[R-KUBE-16]"""
         plane, saved = self.fixture.plane, self.directory / "etcd"

@@ -50,8 +50,6 @@ class Writer:
 
 class Swap(ClaimCase):
     fixture: swap_fixture.SwapFixture
-    # Beside the writers, TopoLVM needs minutes for one pod on a slow emulated node.
-    limit_seconds = 300
 
     @classmethod
     def setUpClass(cls) -> None:

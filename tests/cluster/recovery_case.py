@@ -113,5 +113,5 @@ class RecoveryCase(ClaimCase):
         claim = self.make_claim(THIN_AT_ONCE, "8Mi", suffix, objects.of_snapshot(self.name))
         self.wait_until_bound(claim)
         self.kubectl("wait", OBJECTS, claim.volume_name, "--for=condition=RestoreReady",
-                     "--timeout=150s")
+                     "--timeout=300s")
         return claim

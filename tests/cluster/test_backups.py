@@ -19,7 +19,7 @@ class Backups(RecoveryCase):
         claim = self.make_claim(AT_ONCE, "8Mi")
         self.wait_until_bound(claim)
         self.kubectl("label", "pvc", claim.name, "backup=nightly")
-        self.addCleanup(self.kubectl, "delete", "volumesnapshots", "--all", "--timeout=150s")
+        self.addCleanup(self.kubectl, "delete", "volumesnapshots", "--all", "--timeout=300s")
         schedule = {"name": "nightly", "selector": "backup=nightly", "snapshotClass": CLASS,
                     "keep": {"last": 1}, "maxAge": "26h"}
         subprocess.run([paths.INSTALL_TREE / "usr/bin/csi-controller",

@@ -90,7 +90,7 @@ class Claims(ClaimCase):
         self.assert_passes(claim)
         claim.object.annotate("lvmd.io/destroy", handle)
         for kind in ("persistentvolume", "logicalvolumes.topolvm.io"):
-            self.fixture.plane.kubectl("delete", kind, claim.volume_name, "--timeout=90s")
+            self.fixture.plane.kubectl("delete", kind, claim.volume_name, "--timeout=300s")
         self.assert_removed(claim, handle)
 
     def check_binding(self, claim: Claim) -> None:

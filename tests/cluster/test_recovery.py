@@ -54,7 +54,7 @@ class Objects(RecoveryCase):
             checksum = self.checksum(handle)
             self.create_again(self.lose_objects())
             self.kubectl("wait", OBJECTS, copy.volume_name, "--for=condition=RestoreReady",
-                         "--timeout=120s")
+                         "--timeout=300s")
             self.assertEqual((copy.handle(), self.checksum(handle)), (handle, checksum))
             copy.delete()
             self.wait_until_removed(copy)
@@ -107,7 +107,7 @@ class Objects(RecoveryCase):
         shell(f"blkdiscard --force --zeroout --offset 8M --length 3G /dev/{VOLUME_GROUP}/{handle} "
               "|| true; dmsetup status | grep out_of_data_space")
         self.create_again(self.lose_objects())
-        self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=120s")
+        self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=300s")
         self.assertEqual((claim.handle(), self.checksum(handle)), (handle, checksum))
         self.assertEqual(claim.logical_volume()["status"]["currentSize"], "1Ti")
         claim.delete()
@@ -131,7 +131,7 @@ class Objects(RecoveryCase):
             written = self.checksum(handle)
             self.create_again(self.lose_objects())
             self.assertEqual((self.revert_result(claim), self.checksum(handle)), (result, written))
-            self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=120s")
+            self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=300s")
 
         holder = self.hold(f"--property=StandardInput=file:/dev/{VOLUME_GROUP}/{handle}")
         self.assertEqual(self.revert(claim, self.name), ("False", "VolumeInUse"))
@@ -165,7 +165,7 @@ class Objects(RecoveryCase):
         checksum, backups = self.checksum(handle), self.backups(claim.name)
 
         accident()
-        self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=120s")
+        self.kubectl("wait", OBJECTS, "--all", "--for=condition=Ready", "--timeout=300s")
         self.assertEqual((self.volumes(), self.backups(claim.name)), ({handle: "8.00m"}, backups))
         self.assertNotEqual(claim.logical_volume()["metadata"]["uid"], handle)
         _, exported = yaml.safe_load(self.fixture.node.shell("lvmctl export"))["items"]
@@ -178,7 +178,7 @@ class Objects(RecoveryCase):
         restored = self.restore()
         self.wait_for_snapshot(f"{self.name}-local")
         self.assertEqual([self.checksum(handle), self.checksum(restored.handle())], [checksum] * 2)
-        self.kubectl("delete", "volumesnapshots,persistentvolumeclaims", "--all", "--timeout=150s")
+        self.kubectl("delete", "volumesnapshots,persistentvolumeclaims", "--all", "--timeout=300s")
         self.wait_for_volumes({})
         self.assertEqual((self.snapshot_content(content), self.backups(claim.name)), (None, []))
 
@@ -235,7 +235,7 @@ class PersistentVolumes(RecoveryCase):
                                             capacity_range={"required_bytes": 512 * MIB})
         self.assertIn("OutOfRange", answer)
         self.make_room(self.fixture.nodes[0])
-        self.kubectl("wait", OBJECTS, claim.volume_name, "--for=condition=Resized", "--timeout=120s")
+        self.kubectl("wait", OBJECTS, claim.volume_name, "--for=condition=Resized", "--timeout=300s")
         self.assertEqual(self.volumes()[claim.handle()], "8.00m")
 
     def test_a_copy_that_no_pod_could_mount(self) -> None:

@@ -43,7 +43,7 @@ class Snapshots(ClaimCase):
 
         self.check_revert(source)
 
-        self.fixture.plane.kubectl("delete", "volumesnapshot", self.name, "--timeout=90s")
+        self.fixture.plane.kubectl("delete", "volumesnapshot", self.name, "--timeout=300s")
         name = content["metadata"]["name"]
         self.eventually("the snapshot's content is gone",
                         lambda: self.snapshot_content(name) is None,

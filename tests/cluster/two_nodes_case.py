@@ -28,7 +28,6 @@ CHECK = f"cd {PATH} && sha256sum -c sums && sleep infinity"
 
 class TwoNodesCase(ClaimCase):
     fixture: two_nodes_fixture.TwoNodesFixture
-    limit_seconds = 300.0
 
     @classmethod
     def setUpClass(cls) -> None:

@@ -40,7 +40,7 @@ class Part:
     """The distribution of its VM (`tools/testbed/vm/hosts.py`), if not that of `--host`."""
     processors: int = 2
     """The processors of a VM that `tests/e2e` or `tests/cluster` starts. Other VMs have two. One takes
-    less time (ADR 15)."""
+    less time, but is not enough for kubelet (ADR 15)."""
     estimate: float = 2
     """The usual minutes of one of its files on two CPUs without KVM, until a run is recorded."""
     only: tuple[str, ...] = ()
@@ -113,7 +113,7 @@ _UNIT, _RPC, _SYSTEM, _EXTERNAL = (
     "tests/system/external-tests")
 
 CLUSTER = Suite("cluster", (
-    Part("cluster", ("tests/cluster/test_*.py",), 30, _E2E, needs=_CLUSTER, processors=1),
+    Part("cluster", ("tests/cluster/test_*.py",), 45, _E2E, needs=_CLUSTER),
 ), side_by_side=True)
 
 SUITES = (

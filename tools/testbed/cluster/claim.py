@@ -63,7 +63,7 @@ class Claim:
 
     def delete(self) -> None:
         """Returns when the claim is gone, perhaps before its volume."""
-        self._plane.kubectl("delete", "persistentvolumeclaim", self.name, "--timeout=90s")
+        self._plane.kubectl("delete", "persistentvolumeclaim", self.name, "--timeout=300s")
 
     @staticmethod
     def staging_directory(handle: str) -> str:

@@ -19,7 +19,9 @@ from .installation import DRIVER, reconciler_token
 from .reconciler_unit import ReconcilerUnit
 from .fixtures import save_journal
 
-_REGISTERED_SECONDS = 240.0
+# If kubelet needs more than 18 s to create its Node, it creates the CSINode only after 140 s. Until
+# then it refuses each driver, with a backoff of up to 122 s.
+_REGISTERED_SECONDS = 480.0
 _READY_SECONDS = 150
 UNITS = ("lvmd.service", "kubelet.service")
 """The units whose logs `describe` shows by default."""
