@@ -132,8 +132,8 @@ class TransferNode(Node):
         """StartBackup, StartRestore, DeleteBackup or StartCheck. Uses a new id if none is given."""
         request = {"id": identity or new_id(), **target.words(**(wrong or {})), **words}
         deadline = time.monotonic() + _SLOW_SECONDS
-        # On a busy host restic does not start in lvmd's time limit, and lvmd tries again.
-        while "has not printed its version" in (answer := self.transfers(method, request)).message:
+        # Right after its start, lvmd asks its clients to try again [P-XFER-17].
+        while "determining the version" in (answer := self.transfers(method, request)).message:
             if time.monotonic() > deadline:
                 raise AssertionError(f"restic does not start: {answer}")
             time.sleep(1)

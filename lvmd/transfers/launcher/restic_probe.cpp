@@ -56,7 +56,9 @@ namespace {
 
 using std::chrono_literals::operator""s;
 
-constexpr auto kVersionTimeout = 10s;
+// Clients wait while the version is unknown, but give up after a timeout. A busy host that has just
+// booted can need more than 10 s to start restic.
+constexpr auto kVersionTimeout = 120s;
 constexpr auto kRetryInterval = 30s;
 
 }  // namespace

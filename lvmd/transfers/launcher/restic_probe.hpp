@@ -43,8 +43,7 @@ inline constexpr std::string_view kResticInstallHint =
                                                    std::string_view output);
 
 // Runs `restic version` without blocking. The output must fit in the pipe buffer. After a timeout
-// of 10 s, the probe kills the process and retries 30 s later, because a booting host can be that
-// slow. Not thread-safe.
+// of 120 s, the probe kills the process and retries 30 s later. Not thread-safe.
 class ResticProbe {
  public:
   using Clock = std::chrono::steady_clock;

@@ -78,6 +78,21 @@ TEST_CASE("a missing restic is reported with its path [P-XFER-17]", "[supervisor
   CHECK_FALSE(probe.next_due());
 }
 
+TEST_CASE("a restic that starts slowly is not reported as unusable [P-XFER-17]", "[supervisor]") {
+  const ScratchDirectory directory;
+  const std::string program = directory.write(
+      "restic",
+      "#!/bin/sh\nuntil test -e \"$0.go\"; do sleep 0.01; done\necho 'restic 0.18.1 compiled'\n");
+  REQUIRE(::chmod(program.c_str(), 0755) == 0);
+  std::optional<Found> last;
+  const auto start = ResticProbe::Clock::now();
+  ResticProbe probe{program, [&last](const Found& found) { last = found; }};
+  probe.process(start + std::chrono::minutes{1});
+  static_cast<void>(directory.write("restic.go", ""));
+  REQUIRE(reap_until([&probe] { probe.reap(); }, [&last] { return last.has_value(); }));
+  CHECK(*last == ResticVersion{.major = 0, .minor = 18, .patch = 1});
+}
+
 TEST_CASE("a restic that prints nothing is killed at the time limit, and run again later",
           "[supervisor]") {
   const ScratchDirectory directory;
@@ -93,7 +108,7 @@ TEST_CASE("a restic that prints nothing is killed at the time limit, and run aga
   REQUIRE(due);
   probe.process(*due);
   REQUIRE(reap_until([&probe] { probe.reap(); }, [&answer] { return !answer.empty(); }));
-  CHECK(answer.contains("has not printed its version within 10 s"));
+  CHECK(answer.contains("has not printed its version within 120 s"));
 
   static_cast<void>(directory.write("restic", "#!/bin/sh\necho 'restic 0.18.1 compiled'\n"));
   last.reset();
