@@ -108,6 +108,10 @@ class Churn:
             for method, body in (("PATCH", {"metadata": {"annotations": {"lvmd.io/abandon": "true"}}}),
                                  ("DELETE", None), ("PATCH", {"metadata": {"finalizers": None}})):
                 self._plane.call(method, path, self._plane.admin_token.read_text(), body)
+            # kubectl copies the object into its last applied configuration. With a resourceVersion
+            # in there, the next `kubectl apply` would remove that field, which the server refuses.
+            for field in ("resourceVersion", "uid", "creationTimestamp", "generation"):
+                del saved["metadata"][field]
             self._plane.kubectl("create", "--filename=-", input=json.dumps(saved))
 
     def delete_all(self) -> None:
