@@ -110,10 +110,14 @@ def test_setup_continues_after_a_kill_at_each_step(host: Host) -> None:
                 socket="/srv/kubelet/plugins/topolvm.io/csi.sock")
     assert info.ok and "node-7" in info.response.values(), str(info)
     assert "ok      kubelet: its directory is /srv/kubelet\n" in host.ctl("doctor").out
-    host.shell("mount -t tmpfs none /srv/kubelet/plugins_registry")
+    hide_socket = "mount -t tmpfs none /srv/kubelet/plugins_registry"
+    host.shell(f"systemctl stop lvmd.service && {hide_socket}")
     assert "a later mount hides it" in host.ctl("doctor", FAILED).out
-    host.shell("systemctl stop lvmd lvmd-csi.socket && systemctl start lvmd-csi.socket lvmd")
+    host.shell("systemctl restart lvmd")
     host.ctl("doctor")
+    # While lvmd runs, it repairs this without help [P-COND-5].
+    host.shell(hide_socket)
+    host.until("test -S /srv/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock && lvmctl doctor")
     host.shell("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket lvmd-csi.socket && "
                "systemctl start lvmd")
     host.until("lvmctl status")
@@ -127,8 +131,8 @@ def test_setup_keeps_an_existing_group_and_configuration(host: Host) -> None:
     host.shell(f"echo '# edited by hand' >>{CONFIG}")
     config = host.shell(f"cat {CONFIG}")
     host.refuses("setup --yes --volume-group vg1 --disk /dev/vdc", FAILED, CONFIG, "vg1")
-    assert host.json("setup --yes --disk /dev/vdc")["steps"] == [
-        "Extend volume group vg0 with /dev/vdc (8Gi)"]
+    step, = host.json("setup --yes --disk /dev/vdc")["steps"]
+    assert step.startswith("Extend volume group vg0 with /dev/vdc (8Gi). Nothing is mirrored: ")
     assert host.shell(f"cat {CONFIG}") == config
     host.until("lvmctl status | grep -q /dev/vdc")
     assert host.json("status")["volumeGroups"][0]["thinPools"][0]["sizeBytes"] == GIB
