@@ -66,16 +66,18 @@ void ProcessSupervisor::start_due(Clock::time_point now) {
   // Wait for the server, which would otherwise report the removed volume groups as lost.
   if (is_config_applied()) end_retired();
   const auto start_one = [this, now](std::string_view name, Slot& slot) {
-    if (slot.child || slot.retired || slot.due > now) return;
+    if (slot.child || slot.retired || slot.due > now) return false;
     if (auto started = start(slot); !started) {
       slot.due = now + slot.delay.next({});
       log::error(fmt::format("{} could not be started: {}", name, started.error().message));
     }
+    return true;
   };
-  start_one(kServer, server_);
+  if (start_one(kServer, server_)) return;
   // The server would drop the channel of a process whose volume group it does not know yet.
   if (!server_.child || !is_config_applied()) return;
-  for (auto& [name, slot] : slots_) start_one(name, slot);
+  for (auto& [name, slot] : slots_)
+    if (start_one(name, slot)) return;
 }
 
 std::optional<Clock::time_point> ProcessSupervisor::next_due() const {

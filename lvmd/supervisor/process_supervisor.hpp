@@ -68,7 +68,8 @@ class ProcessSupervisor final : public Host {
 
   void send_to_server(const internal::ControlFrame& frame, std::span<const int> fds = {}) override;
 
-  // Starts each missing process whose restart delay has expired. Idempotent.
+  // Starts at most one missing process whose restart delay has expired; next_due() reports the
+  // others. So the caller can notify systemd in time while many processes start [P-STOP-1].
   void start_due(Clock::time_point now);
   // Returns when start_due() and check_liveness() must be called next.
   [[nodiscard]] std::optional<Clock::time_point> next_due() const;
