@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
+#include <functional>
 
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
@@ -23,6 +25,10 @@ constexpr std::chrono::seconds kPingTimeout{9};
 constexpr std::chrono::seconds kPauseSuspected{3};
 // The time within which the kernel should end a killed process.
 constexpr std::chrono::seconds kKillTimeout{2};
+// Each new process runs LVM, which scans all disks. Those of many volume groups at once would leave
+// the server no CPU time. The timeout keeps a hanging disk from blocking the others [P-STOP-1].
+constexpr std::size_t kMaxStarting = 8;
+constexpr std::chrono::seconds kStartingTimeout{10};
 
 // Detects SIGSTOP or a debugger. In /proc/<pid>/stat, the state follows the name in parentheses.
 bool is_stopped(pid_t pid) {
@@ -75,18 +81,31 @@ void ProcessSupervisor::start_due(Clock::time_point now) {
   };
   if (start_one(kServer, server_)) return;
   // The server would drop the channel of a process whose volume group it does not know yet.
-  if (!server_.child || !is_config_applied()) return;
+  if (!server_.child || !is_config_applied() || now < earliest_start()) return;
   for (auto& [name, slot] : slots_)
     if (start_one(name, slot)) return;
+}
+
+Clock::time_point ProcessSupervisor::earliest_start() const {
+  std::vector<Clock::time_point> starts;
+  for (const auto& [name, slot] : slots_)
+    if (&slot != &server_ && slot.child && slot.last_response == MonotonicTime{})
+      starts.push_back(slot.child->started);
+  if (starts.size() < kMaxStarting) return {};
+  std::ranges::sort(starts, std::greater{});
+  return starts[kMaxStarting - 1] + kStartingTimeout;
 }
 
 std::optional<Clock::time_point> ProcessSupervisor::next_due() const {
   if (stopping_) return std::nullopt;
   Clock::time_point next = next_check_;
+  const Clock::time_point earliest = earliest_start();
   for (const auto& [name, slot] : slots_) {
     if (slot.child || slot.retired) continue;
-    if (&slot == &server_ || (server_.child && is_config_applied()))
+    if (&slot == &server_)
       next = std::min(next, slot.due);
+    else if (server_.child && is_config_applied())
+      next = std::min(next, std::max(slot.due, earliest));
   }
   return next;
 }
@@ -141,7 +160,10 @@ void ProcessSupervisor::on_message(Slot& slot, internal::ChildEvent& message) {
     send_configuration(slot);
   } else if (message.has_ready()) {
     slot.child->ready = true;
-    if (&slot == &server_) serving_ = true;
+    if (&slot == &server_)
+      serving_ = true;
+    else
+      ping(slot, Clock::now());  // The response shows that its first LVM commands have ended.
   } else if (message.has_alive()) {
     if (message.alive().number() == slot.ping) slot.pinged.reset();
     slot.last_response = monotonic_now();

@@ -135,6 +135,8 @@ class ProcessSupervisor final : public Host {
   };
   using Slots = std::map<std::string, Slot, std::less<>>;
 
+  // Returns when the limit on processes that start at the same time allows another one.
+  [[nodiscard]] Clock::time_point earliest_start() const;
   [[nodiscard]] Status start(Slot& slot);
   [[nodiscard]] Status start_server();
   [[nodiscard]] Status start_process(Slot& slot);

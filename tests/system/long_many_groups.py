@@ -48,8 +48,8 @@ class ManyGroups(unittest.TestCase):
         return time.monotonic() - begin
 
     def test_a_change_concerns_its_own_group_and_memory_is_bounded(self) -> None:
-        """[P-RUN-11]"""
-        # No rule limits this time. On emulated processors, 50 starts at once are slow.
+        """[P-RUN-11, P-STOP-1]"""
+        # No rule limits this time. On emulated processors, 50 starts are slow.
         self.await_serving(600)
         said = self.node.shell(_MEMORY)
         memory = {name: (int(count), int(kib)) for name, count, kib in
