@@ -108,11 +108,11 @@ class Churn:
             for method, body in (("PATCH", {"metadata": {"annotations": {"lvmd.io/abandon": "true"}}}),
                                  ("DELETE", None), ("PATCH", {"metadata": {"finalizers": None}})):
                 self._plane.call(method, path, self._plane.admin_token.read_text(), body)
-            # kubectl copies the object into its last applied configuration. With a resourceVersion
-            # in there, the next `kubectl apply` would remove that field, which the server refuses.
-            for field in ("resourceVersion", "uid", "creationTimestamp", "generation"):
-                del saved["metadata"][field]
-            self._plane.kubectl("create", "--filename=-", input=json.dumps(saved))
+            # Without --raw, kubectl copies the whole object into its last applied configuration,
+            # and the next `kubectl apply` removes the label with the volume ID.
+            del saved["metadata"]["resourceVersion"]
+            self._plane.kubectl("create", f"--raw={path.rpartition('/')[0]}", "--filename=-",
+                                input=json.dumps(saved))
 
     def delete_all(self) -> None:
         self._delete(list(self.requested))

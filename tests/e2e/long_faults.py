@@ -8,4 +8,5 @@ class LongFaults(FaultCase):
     def test_200_objects_agree_after_faults_and_kills(self) -> None:
         """[R-RUN-1, R-RUN-4, R-RUN-6, R-FAIL-7, R-CREATE-7, R-KUBE-3, R-KUBE-7..9, R-CAP-4,
         E-CRASH-3]"""
-        self.play(objects=200, per_round=15, kills=12, limit=600)
+        # Beside another VM, an emulated CPU runs about 20 LVM commands a minute.
+        self.play(objects=200, per_round=15, kills=12, limit=1200)
