@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <csignal>
-#include <functional>
 
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
@@ -25,9 +24,9 @@ constexpr std::chrono::seconds kPingTimeout{9};
 constexpr std::chrono::seconds kPauseSuspected{3};
 // The time within which the kernel should end a killed process.
 constexpr std::chrono::seconds kKillTimeout{2};
-// Each new process runs LVM, which scans all disks. Those of many volume groups at once would leave
-// the server no CPU time. The timeout keeps a hanging disk from blocking the others [P-STOP-1].
-constexpr std::size_t kMaxStarting = 8;
+// Each new process scans all disks. Too many scans at once all time out, and their retries keep the
+// host overloaded. Beyond the limit, processes start one by one, because some may hang [P-STOP-1].
+constexpr std::size_t kMaxStarting = 4;
 constexpr std::chrono::seconds kStartingTimeout{10};
 
 // Detects SIGSTOP or a debugger. In /proc/<pid>/stat, the state follows the name in parentheses.
@@ -87,13 +86,16 @@ void ProcessSupervisor::start_due(Clock::time_point now) {
 }
 
 Clock::time_point ProcessSupervisor::earliest_start() const {
-  std::vector<Clock::time_point> starts;
-  for (const auto& [name, slot] : slots_)
-    if (&slot != &server_ && slot.child && slot.last_response == MonotonicTime{})
-      starts.push_back(slot.child->started);
-  if (starts.size() < kMaxStarting) return {};
-  std::ranges::sort(starts, std::greater{});
-  return starts[kMaxStarting - 1] + kStartingTimeout;
+  const auto is_starting = [](const Slot& slot) { return slot.last_response == MonotonicTime{}; };
+  std::size_t starting = 0;
+  const Slot* latest = nullptr;
+  for (const auto& [name, slot] : slots_) {
+    if (&slot == &server_ || !slot.child) continue;
+    if (is_starting(slot)) ++starting;
+    if (latest == nullptr || slot.child->started > latest->child->started) latest = &slot;
+  }
+  if (latest == nullptr || starting < kMaxStarting || !is_starting(*latest)) return {};
+  return latest->child->started + kStartingTimeout;
 }
 
 std::optional<Clock::time_point> ProcessSupervisor::next_due() const {
