@@ -44,13 +44,13 @@ class ManyGroups(unittest.TestCase):
         begin = time.monotonic()
         while self.node.run("lvmd health")[0] != 0:
             self.assertLess(time.monotonic() - begin, seconds, self.node.run("lvmd health")[1])
-            time.sleep(1)
+            time.sleep(10)  # Each call takes CPU time from the processes that start.
         return time.monotonic() - begin
 
     def test_a_change_concerns_its_own_group_and_memory_is_bounded(self) -> None:
         """[P-RUN-11, P-STOP-1]"""
         # No rule limits this time. On emulated processors, 50 starts are slow.
-        self.await_serving(600)
+        self.await_serving(900)
         said = self.node.shell(_MEMORY)
         memory = {name: (int(count), int(kib)) for name, count, kib in
                   (line.split() for line in said.splitlines())}
