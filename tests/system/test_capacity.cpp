@@ -126,60 +126,58 @@ std::uint64_t free_of(const model::VolumeGroup& group) {
 
 enum class Pvs : std::uint8_t { kEmpty, kFragmented };
 
-// Checks groups with 3 to 6 PVs, in turn.
-void check_offers(Pvs pvs, unsigned seed, int rounds) {
+// Checks one group. `seed % 4` selects between 3 and 6 PVs.
+void check_offers(Pvs pvs, unsigned seed) {
   std::mt19937 random{seed};
   const auto lvm = lvm::LvmSession::open();
   REQUIRE(lvm);
-  for (int round = 0; round < rounds; ++round) {
-    ScatteredGroup group{3 + static_cast<int>((seed + static_cast<unsigned>(round)) % 4)};
-    if (pvs == Pvs::kFragmented) group.scatter(random);
-    const model::VolumeGroup state = group.state();
-    const std::string first = group.devices().front();
-    const std::string last = group.devices().back();
-    const std::vector<Words> layouts{
-        {},
-        {"-i2"},
-        {"-i3", "-I64k"},
-        {"-m1"},
-        {"-m2", "--nosync"},
-        {"--type=raid0", "-i2"},
-        {"--type=raid5", "-i2"},
-        {"--type=raid6", "-i3"},
-        {"--type=raid10", "-i2", "-m1"},
-        {"--type=mirror", "-m1"},
-        {"--type=mirror", "-m1", "--mirrorlog=core"},
-        {"--alloc=contiguous"},
-        {"--alloc=cling", "-i2"},
-        {"--alloc=cling", "-m1"},
-        {"--alloc=contiguous", "--type=mirror", "-m1"},
-        {"--alloc=anywhere", "-i2"},
-        {"-i2", last, first},
-    };
-    for (const Words& words : layouts) {
-      model::DeviceClass device_class;
-      device_class.spare = {0};
-      device_class.lvcreate_options = words;
-      const auto available = model::available(state, device_class);
-      REQUIRE(available);
-      const std::uint64_t extents = available->value / kExtent;
-      const model::Layout layout = model::layout_of(words);
-      const std::uint64_t row = layout.stripes;
-      INFO(fmt::format("seed {}, round {}: {} of [{}]: {} extents", seed, round,
-                       fmt::join(words, " "), describe(state), extents));
-      if (extents > 0) CHECK(lvcreate(**lvm, words, extents) == 0);
-      if (extents > row) {
-        const std::uint64_t smaller = (1 + random() % (extents / row - 1)) * row;
-        CHECK(lvcreate(**lvm, words, smaller) == 0);
-      }
-      const bool exact = words.empty() || (pvs == Pvs::kEmpty && layout.policy != "anywhere");
-      const std::uint64_t most =
-          exact ? extents : model::max_possible_size(state, layout).value / kExtent;
-      // If only a mirror's log lacks space, lvcreate does not fail, but makes the volume too small.
-      const std::uint64_t needed = (most / row + 1) * layout.areas() + layout.logs;
-      if (layout.logs == 0 || needed <= free_of(state))
-        CHECK(lvcreate(**lvm, words, most + row) == 5);
+  ScatteredGroup group{3 + static_cast<int>(seed % 4)};
+  if (pvs == Pvs::kFragmented) group.scatter(random);
+  const model::VolumeGroup state = group.state();
+  const std::string first = group.devices().front();
+  const std::string last = group.devices().back();
+  const std::vector<Words> layouts{
+      {},
+      {"-i2"},
+      {"-i3", "-I64k"},
+      {"-m1"},
+      {"-m2", "--nosync"},
+      {"--type=raid0", "-i2"},
+      {"--type=raid5", "-i2"},
+      {"--type=raid6", "-i3"},
+      {"--type=raid10", "-i2", "-m1"},
+      {"--type=mirror", "-m1"},
+      {"--type=mirror", "-m1", "--mirrorlog=core"},
+      {"--alloc=contiguous"},
+      {"--alloc=cling", "-i2"},
+      {"--alloc=cling", "-m1"},
+      {"--alloc=contiguous", "--type=mirror", "-m1"},
+      {"--alloc=anywhere", "-i2"},
+      {"-i2", last, first},
+  };
+  for (const Words& words : layouts) {
+    model::DeviceClass device_class;
+    device_class.spare = {0};
+    device_class.lvcreate_options = words;
+    const auto available = model::available(state, device_class);
+    REQUIRE(available);
+    const std::uint64_t extents = available->value / kExtent;
+    const model::Layout layout = model::layout_of(words);
+    const std::uint64_t row = layout.stripes;
+    INFO(fmt::format("seed {}: {} of [{}]: {} extents", seed, fmt::join(words, " "),
+                     describe(state), extents));
+    if (extents > 0) CHECK(lvcreate(**lvm, words, extents) == 0);
+    if (extents > row) {
+      const std::uint64_t smaller = (1 + random() % (extents / row - 1)) * row;
+      CHECK(lvcreate(**lvm, words, smaller) == 0);
     }
+    const bool exact = words.empty() || (pvs == Pvs::kEmpty && layout.policy != "anywhere");
+    const std::uint64_t most =
+        exact ? extents : model::max_possible_size(state, layout).value / kExtent;
+    // If only a mirror's log lacks space, lvcreate does not fail, but makes the volume too small.
+    const std::uint64_t needed = (most / row + 1) * layout.areas() + layout.logs;
+    if (layout.logs == 0 || needed <= free_of(state))
+      CHECK(lvcreate(**lvm, words, most + row) == 5);
   }
 }
 
@@ -187,15 +185,18 @@ void check_offers(Pvs pvs, unsigned seed, int rounds) {
 
 TEST_CASE("lvcreate agrees with the bounds in a fragmented group [P-AVAIL-2, P-AVAIL-20]",
           "[.][long]") {
-  check_offers(Pvs::kFragmented, 474645343, 1);
+  check_offers(Pvs::kFragmented, 474645343);
 }
 
 TEST_CASE("lvcreate agrees with the bounds in many fragmented groups [P-AVAIL-2]", "[.][long]") {
-  check_offers(Pvs::kFragmented, std::random_device{}(), 16);
+  static const unsigned first_seed = std::random_device{}();
+  const unsigned round = GENERATE(range(0U, 16U));
+  // Each section adds to the report. Without that, the runner takes the long case for a hang.
+  DYNAMIC_SECTION("round " << round) { check_offers(Pvs::kFragmented, first_seed + round); }
 }
 
 TEST_CASE("the available space is exact for equal empty PVs [P-AVAIL-2]", "[.][long]") {
-  check_offers(Pvs::kEmpty, 0, 4);
+  for (unsigned seed = 0; seed < 4; ++seed) check_offers(Pvs::kEmpty, seed);
 }
 
 TEST_CASE("LVM decides if a size above GetFreeBytes fits [P-AVAIL-2, P-CREATE-5, P-CREATE-6]",
