@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import unittest
 
+import pytest
+
 from tools.testbed import paths
 from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine, ensure_snapshot
@@ -12,9 +14,12 @@ from tools.torture.run import Options, chosen, run
 
 _SEED = "1"
 # The rounds end the run, so that a slow host does the same work.
-_ROUNDS, _MINUTES = 6, 60
+_ROUNDS, _MINUTES = 6, 140
 # One round of each, after one without faults. ./dev torture runs the other kinds.
 _FAULTS = "kill-storm,restart,vg-full"
+
+# Beside a second VM, the rounds take over an hour.
+pytestmark = pytest.mark.timeout((_MINUTES + 30) * 60)
 
 
 class Torture(unittest.TestCase):

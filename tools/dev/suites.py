@@ -179,7 +179,7 @@ LONG = (
               (*_PACKAGE, "release", "push", "fleet")),
         _long("helm", "tests/cluster/long_helm*.py", 180, 25, _PACKAGE, _CLUSTER),
     )),
-    Suite("long-torture", (_long("torture", "tests/torture/long_*.py", 90, 20, _VM),),
+    Suite("long-torture", (_long("torture", "tests/torture/long_*.py", 180, 45, _VM),),
           side_by_side=True),
     # Debian 12 starts a server with the package of promtool, so even the short cases are here.
     Suite("long-monitoring", (
