@@ -8,6 +8,8 @@ import unittest
 from tools.testbed.node import Node, machine
 
 MIB = 1 << 20
+# LVM assumes that udevd runs if this path exists. Stopping the socket unit removes it.
+_CONTROL = "/run/udev/control"
 
 
 class NoUdevd(unittest.TestCase):
@@ -16,18 +18,37 @@ class NoUdevd(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.node = Node(cls.enterClassContext(machine()))
-        cls.node.shell("for _ in $(seq 100); do lvmd health && exit 0; sleep 0.2; done; exit 1")
 
-    def test_calls_end_and_nothing_is_half_done(self) -> None:
-        """[P-CREATE-11, P-REMOVE-23, P-RUN-23, P-INTENT-3]"""
+    def stop_udevd(self) -> None:
         units = "systemd-udevd-kernel.socket systemd-udevd-control.socket systemd-udevd.service"
         self.node.shell(f"udevadm settle; systemctl stop {units}")
-        self.addCleanup(self.node.shell,
-                        f"systemctl start {units}; udevadm trigger; udevadm settle")
-        self.node.must("CreateLV", name="new", device_class="thick", size_bytes=8 * MIB)
+        self.addCleanup(self.node.shell, f"rm -f {_CONTROL}; systemctl start {units}; "
+                                         "udevadm trigger; udevadm settle")
+
+    def restart_lvmd(self) -> None:
+        """libdevmapper checks only once in each process whether udevd runs."""
+        self.node.shell("systemctl restart lvmd; "
+                        "for _ in $(seq 100); do lvmd health && exit 0; sleep 0.2; done; exit 1")
+
+    def create_and_remove(self, device_class: str) -> None:
+        self.node.must("CreateLV", name="new", device_class=device_class, size_bytes=8 * MIB)
         self.node.shell("test -b /dev/vg_n/new && test -b /dev/mapper/vg_n-new")
-        self.node.must("RemoveLV", name="new", device_class="thick")
+        self.node.must("RemoveLV", name="new", device_class=device_class)
         self.node.shell("! test -L /dev/vg_n/new && ! test -L /dev/mapper/vg_n-new")
+
+    def test_calls_succeed_if_lvm_knows_that_udevd_has_stopped(self) -> None:
+        """[P-CREATE-11, P-REMOVE-23, P-RUN-23]"""
+        self.stop_udevd()
+        self.restart_lvmd()
+        for device_class in ("thick", "thin"):
+            self.create_and_remove(device_class)
+
+    def test_calls_end_and_nothing_is_half_done_if_lvm_waits(self) -> None:
+        """[P-CREATE-11, P-REMOVE-23, P-RUN-23, P-INTENT-3]"""
+        self.stop_udevd()
+        self.node.shell(f"touch {_CONTROL}")
+        self.restart_lvmd()
+        self.create_and_remove("thick")
         # LVM also activates the pool and waits for udev, which takes longer than the caller's
         # deadline.
         late = self.node.call("CreateLV", name="new", device_class="thin", size_bytes=8 * MIB)
@@ -38,8 +59,7 @@ class NoUdevd(unittest.TestCase):
         self.node.shell("journalctl -u lvmd | grep -q 'udev has not handled an event within 30 s'")
         self.doCleanups()
         for device_class in ("thick", "thin"):
-            self.node.must("CreateLV", name="new", device_class=device_class, size_bytes=8 * MIB)
-            self.node.must("RemoveLV", name="new", device_class=device_class)
+            self.create_and_remove(device_class)
 
 
 if __name__ == "__main__":
