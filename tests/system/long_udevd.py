@@ -44,7 +44,7 @@ class NoUdevd(unittest.TestCase):
             self.create_and_remove(device_class)
 
     def test_calls_end_and_nothing_is_half_done_if_lvm_waits(self) -> None:
-        """[P-CREATE-11, P-REMOVE-23, P-RUN-23, P-INTENT-3]"""
+        """[P-CREATE-11, P-REMOVE-23, P-RUN-4, P-RUN-23]"""
         self.stop_udevd()
         self.node.shell(f"touch {_CONTROL}")
         self.restart_lvmd()
@@ -55,9 +55,11 @@ class NoUdevd(unittest.TestCase):
         self.assertIn(late.code, ("UNAVAILABLE", "DEADLINE_EXCEEDED"), late)
         self.node.shell("for _ in $(seq 600); do test \"$(find /var/lib/lvmd/intents -type f "
                         "! -name '#*')\" || exit 0; sleep 0.2; done; exit 1")
-        self.assertEqual(self.node.shell("lvs --noheadings -S lv_name=new vg_n"), "")
+        self.node.must("CreateLV", name="new", device_class="thin", size_bytes=8 * MIB)
+        self.node.shell("cmp -n 4096 /dev/vg_n/new /dev/zero && test -b /dev/mapper/vg_n-new")
         self.node.shell("journalctl -u lvmd | grep -q 'udev has not handled an event within 30 s'")
         self.doCleanups()
+        self.node.must("RemoveLV", name="new", device_class="thin")
         for device_class in ("thick", "thin"):
             self.create_and_remove(device_class)
 
