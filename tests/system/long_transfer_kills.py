@@ -87,8 +87,15 @@ class Kills(TransferCase):
             refused += not started.ok
             self.node.shell(f"sleep {kill * 0.1 + 1}; {_HEALTHY}")
             # As the reconciler does: repeats the request, whatever the result of the first one.
-            ended = self.node.succeed(self.node.start("StartBackup", target, identity, **words))
+            ended = self.node.end(self.node.start("StartBackup", target, identity, **words))
             self.assertEqual(ended["attempt"], 1, ended)
+            if ended["phase"] != "PHASE_SUCCEEDED":
+                # Only a kill between the record and the start of the mover may cost an attempt.
+                self.assertFalse(started.ok, ended)
+                self.assertEqual((ended["error"]["reason"], ended["error"]["transient"], ended["step"]),
+                                 ("Interrupted", True, ""), ended)
+                ended = self.node.succeed(self.node.start("StartBackup", target, identity, **words))
+                self.assertEqual(ended["attempt"], 2, ended)
             self.assert_nothing_left(None, "vg_a/data-snap")
             self.assertEqual(len(self.node.snapshots(target)), kill + 1)
         self.assertGreater(refused, 0, "no Start was ever in the middle of a kill")
