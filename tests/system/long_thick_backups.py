@@ -189,8 +189,20 @@ def test_a_damaged_backup_does_not_count(host: DiskHost) -> None:
     assert host.ctl(f"backup list {repository('damaged')} -o name").out == first
 
 
+def test_a_backup_waits_for_a_move_to_another_disk(host: DiskHost) -> None:
+    """[P-SNAP-16] With an interval of 999 s, the first pvmove does not end the move."""
+    await_erasure(host)
+    host.shell(f"set -e; vgextend -q vg {DISKS[1]}; systemd-run --unit move "
+               f"pvmove -i +999 --config global/use_lvmpolld=0 -n data {DISKS[0]} {DISKS[1]}")
+    host.until("dmsetup table vg-pvmove0 | grep mirror")
+    host.shell(f"(lvmctl backup data {_MAIN}; echo exit $?) &>/root/backup &")
+    host.until("grep 'waiting: volume data is being moved' /root/backup")
+    host.shell("systemctl stop move; pvmove -i 1")
+    host.until("grep 'exit 0' /root/backup")
+
+
 def test_lvmd_removes_the_snapshot_after_a_kill_of_lvmctl_and_after_a_power_cut(host: DiskHost) -> None:
-    """[P-SNAP-18]"""
+    """[P-SNAP-18] This is the last case on `host`, because the power cut clears the password file."""
     checksum = host.checksum("data")
     host.fill("thin")
     host.shell(f"lvmctl backup thin {_MAIN} &>/dev/null & until pgrep -x restic; do sleep 0.1; done; "
@@ -205,18 +217,6 @@ def test_lvmd_removes_the_snapshot_after_a_kill_of_lvmctl_and_after_a_power_cut(
     assert host.checksum("data") == checksum
     assert host.shell(f"cat {MOUNTS}/data/probe") == "after"
     host.await_all_well()
-
-
-def test_a_backup_waits_for_a_move_to_another_disk(host: DiskHost) -> None:
-    """[P-SNAP-16] With an interval of 999 s, the first pvmove does not end the move."""
-    await_erasure(host)
-    host.shell(f"set -e; vgextend -q vg {DISKS[1]}; systemd-run --unit move "
-               f"pvmove -i +999 --config global/use_lvmpolld=0 -n data {DISKS[0]} {DISKS[1]}")
-    host.until("dmsetup table vg-pvmove0 | grep mirror")
-    host.shell(f"(lvmctl backup data {_MAIN}; echo exit $?) &>/root/backup &")
-    host.until("grep 'waiting: volume data is being moved' /root/backup")
-    host.shell("systemctl stop move; pvmove -i 1")
-    host.until("grep 'exit 0' /root/backup")
 
 
 def test_a_mirror_outlives_the_disk_of_its_snapshot() -> None:
