@@ -276,7 +276,8 @@ def test_a_copy_resumes_after_a_power_cut(host: DiskHost) -> None:
     start(host, "cut --class far --rate-limit 1Mi", "copying the closed volume")
     host.until("lvs -o tags far | grep 'checkpoint=0//cut/[1-9]'")
     host.machine.cut_power()
-    host.shell("losetup --find --sector-size 4096 /root/disk4k; systemctl start limited.slice")
+    host.shell("mkdir -p /run/case; losetup --find --sector-size 4096 /root/disk4k; "
+               "systemctl start limited.slice")
     host.restart()
     host.until("lvmctl describe cut | grep sealed")
     assert host.shell("blockdev --getro /dev/vg/cut") == "1"
