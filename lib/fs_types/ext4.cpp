@@ -167,10 +167,12 @@ Result<std::vector<ErrorCount>> errors(const MountedFileSystem& mounted) {
   return std::vector<ErrorCount>{{"errors_count", error_count(mounted.volume.number).value_or(0)}};
 }
 
-// Block group 1, for 1 KiB and 4 KiB blocks. The bytes are s_max_mnt_count (-1) and the magic.
+// Block group 1, for blocks of 1, 2 and 4 KiB. The bytes are s_max_mnt_count (-1) and the magic.
 std::vector<Magic> backup_superblocks(std::uint64_t /*size*/) {
   constexpr std::string_view kBytes = "\xff\xff\x53\xef";
-  return {{(8U << 20U) + 1024 + 0x36, kBytes}, {(128U << 20U) + 0x36, kBytes}};
+  return {{(8U << 20U) + 1024 + 0x36, kBytes},
+          {(32U << 20U) + 0x36, kBytes},
+          {(128U << 20U) + 0x36, kBytes}};
 }
 
 // A small ext4 has no backup superblock, but it has a root directory: inode 2, named ".".

@@ -4,6 +4,7 @@ in brackets are rules of docs/internals/protocol.md."""
 from __future__ import annotations
 
 import json
+import re
 import uuid
 from collections.abc import Iterator
 
@@ -175,7 +176,8 @@ def test_remains_of_a_file_system_must_be_wiped_by_hand(node: CsiNode, earlier: 
     name = _of_topolvm(node, f"blkdiscard -z /dev/vg_a/old && mkfs.{earlier} -q /dev/vg_a/old")
     refused = node.stage(name)
     assert refused.code == "FAILED_PRECONDITION", refused
-    node.shell(refused.message.split("`")[-2])
+    [mkfs] = re.findall("`(mkfs[^`]*)`", refused.message)
+    node.shell(mkfs)
     ok(node.stage(name))
 
 
