@@ -22,6 +22,12 @@ from .variant import Variant
 BOOT_SECONDS = 900.0
 # Commands that run before the state is saved. Every restored machine has the modules and files that
 # they load and create.
+#
+# The last two commands make the kernel switch static keys, which then stay switched: at the first
+# CPU quota, as each mover has one, and at the first TCP connection. For a switch, the kernel puts a
+# breakpoint into its own code for a moment. QEMU 7.2 can keep its translation of that breakpoint if
+# the other CPU runs the code meanwhile. In the scheduler, this stops a busy VM without a message,
+# about once in 800 switches.
 PREPARATION = """
 set -ex
 # Not --wait: on a busy host it was seen to miss the end of the boot, and then it waits for ever.
@@ -36,7 +42,8 @@ for serial in data0 data1 data2 data3 data4 data5 build share; do
 done
 vgs; lvs; pvs -a >/dev/null
 podman info >/dev/null
-curl --version >/dev/null
+systemd-run -q --wait -p CPUQuota=100% true
+curl -s http://127.0.0.1:1 || (($? == 7))
 """
 # Each machine has another disk in this place, so nothing of this one may stay in memory.
 _FORGET_BUILD = "blockdev --flushbufs /dev/disk/by-id/virtio-build\n"

@@ -2,6 +2,7 @@
 cache `.cache/vm`."""
 
 import os
+import re
 import socket
 import tempfile
 import threading
@@ -111,6 +112,21 @@ class MachineTest(unittest.TestCase):
             self.shell(f"cat </dev/tcp/10.0.2.2/{server.getsockname()[1]}"), "from the host"
         )
         self.assertEqual(self.shell("ip route show default"), "")
+
+    def test_a_cpu_quota_and_a_connection_do_not_patch_the_kernel(self) -> None:
+        """The comment on `snapshot.PREPARATION` explains why a patch can stop the VM."""
+        with Machine(self.snapshot, processors=1) as fresh:
+            trace = fresh.run(
+                "set -e; cd /sys/kernel/tracing; "
+                "echo 'p:patch jump_label_update key=%di:symbol' >kprobe_events; "
+                "echo 1 >events/kprobes/enable; "
+                "for time in 1 2; do systemd-run -q --wait -p CPUQuota=50% true; done; "
+                "curl -s http://10.0.2.2:1 || true; "
+                "echo 1 >/proc/sys/kernel/sched_schedstats; sleep 1; cat trace",
+                check=True,
+            ).output
+        # The key of the scheduler's statistics proves that the probe works.
+        self.assertEqual(re.findall(r"key=(\w+)", trace), ["sched_schedstats"])
 
     def test_a_command_that_takes_too_long(self) -> None:
         self.assertTrue(self.machine.run("sleep 60", timeout=1).timed_out)
