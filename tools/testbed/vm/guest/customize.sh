@@ -45,8 +45,8 @@ cp -L "$root/initrd.img" "$out/initrd"
 bare=$root.bare
 mkdir -p "$bare"
 if mount --bind "$root" "$bare" 2>/dev/null; then source=$bare; else source=$root; fi
-# Without a journal, because writes to the disk are discarded after each run.
-mke2fs -q -t ext4 -L root -O '^has_journal' -d "$source" "$out/root.raw" 8G
+# With a journal, because cases cut the power, and the initrd runs no fsck.
+mke2fs -q -t ext4 -L root -d "$source" "$out/root.raw" 8G
 if [ "$source" = "$bare" ]; then umount "$bare"; fi
 rmdir "$bare"
 qemu-img convert -f raw -O qcow2 "$out/root.raw" "$out/root.qcow2"
