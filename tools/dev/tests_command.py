@@ -205,7 +205,7 @@ def _prepare(suites: list[Suite], runner: Runner) -> None:
         try:
             runner.prepare(part)
         except DevError as error:
-            runner.progress(f"preparing {part.name} failed: {str(error).splitlines()[0]}")
+            runner.progress(f"preparing {part.name} failed: {error}")
 
 
 def _list(suites: list[Suite], runner: Runner) -> int:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import socket
 import subprocess
 import tempfile
@@ -92,11 +93,17 @@ class Qemu:
                 return reply["return"]
 
     def diagnosis(self) -> str:
-        """The last output of QEMU and of the guest's console."""
+        """Whether QEMU still runs, and the last output of QEMU and of the guest's console."""
+        try:
+            code = self._process.wait(timeout=2)
+            state = (f"died from {signal.Signals(-code).name}" if code < 0
+                     else f"exited with code {code}")
+        except subprocess.TimeoutExpired:
+            state = "still runs"
         self._errors.seek(0)
         errors = self._errors.read().decode(errors="replace").strip() or "(nothing)"
         console = self.console_text()[-2000:] or "(nothing)"
-        return f"QEMU said: {errors}\nthe guest's console ends with:\n{console}"
+        return f"QEMU {state}, and said: {errors}\nthe guest's console ends with:\n{console}"
 
     def console_text(self) -> str:
         self._console.seek(0)
