@@ -2,7 +2,7 @@
 # (`./dev test --suite fuzz`).
 fuzz_deps = {
   'quantity': [api_dep],
-  'object_json': [kube_dep, json_dep],
+  'object_json': [kube_store_dep, json_dep],
   'watch': [kube_dep],
   'manifest': [directory_store_dep],
   'record': [directory_store_dep],
