@@ -88,9 +88,12 @@ class OtherNode(TwoNodesCase):
         """Into a larger thick volume. [C-ATTR-1, P-CRYPT-6]"""
         # restic stores all blocks, which takes minutes in an emulated VM.
         self.limit_seconds = 900.0
-        for name in ("thin", "thick"):
-            for each in objects.storage_class(f"{self.name}-{name}", {"device-class": name}, "key"):
-                self.create(each)
+        secret, thin = objects.storage_class(f"{self.name}-thin", {"device-class": "thin"}, "key")
+        _, thick = objects.storage_class(f"{self.name}-thick", {"device-class": "thick"}, "key")
+        # A copy has the passphrase of its source, so both classes must name the same Secret.
+        thick["parameters"]["csi.storage.k8s.io/node-stage-secret-name"] = secret["metadata"]["name"]
+        for each in (secret, thin, thick):
+            self.create(each)
         source = self.make_claim(f"{self.name}-thin", "32Mi")
         self.cordon(self.second)
         self.start(source, WRITE)
