@@ -17,7 +17,6 @@
 #include "lvmd/filesystem/paths/kubelet_target.hpp"
 
 using namespace lvmd;
-using namespace lvmd::model;
 using namespace lvmd::fs_types;
 using namespace lvmd::filesystem;
 
