@@ -50,8 +50,18 @@ bool is_truncated_raid_status(const std::string& line) {
   return count == kFieldsWithAction;
 }
 
+// libdevmapper takes the number of legs as the size of a buffer, without a check. A RAID of
+// device-mapper has at most 253 legs.
+bool has_number_of_legs(const std::string& line) {
+  const std::size_t space = line.find(' ');
+  if (space == std::string::npos) return false;
+  std::uint8_t legs = 0;
+  const char* const end = line.data() + line.size();
+  return std::from_chars(line.data() + space + 1, end, legs).ec == std::errc{};
+}
+
 Result<model::TargetStatus> parse_raid(const std::string& line) {
-  if (is_truncated_raid_status(line)) return not_status("raid", line);
+  if (is_truncated_raid_status(line) || !has_number_of_legs(line)) return not_status("raid", line);
   const Parsed status{&dm_get_status_raid, line};
   if (!status) return not_status("raid", line);
   return model::RaidStatus{.health = status->dev_health != nullptr ? status->dev_health : "",

@@ -70,8 +70,9 @@ TEST_CASE("a line that does not fit the target is rejected", "[devmapper]") {
   const auto status = parse_target_status(target, "nonsense");
   REQUIRE_FALSE(status);
   CHECK(status.error().code == Code::kInternal);
-  // libdevmapper crashes on this line.
+  // libdevmapper crashes on these lines.
   CHECK_FALSE(parse_target_status("raid", "raid1 2 AA 8192/8192 idle"));
+  CHECK_FALSE(parse_target_status("raid", "raid1 888888888888888 AA 8/8 idle 0 0 -"));
 }
 
 TEST_CASE("a failed leg of a mirror is detected [P-HEALTH-9]", "[devmapper]") {
