@@ -1,14 +1,18 @@
 #include "lvmd/lvm/devmapper/target_status.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <libdevmapper.h>
 
 #include <charconv>
+#include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <new>
 #include <sstream>
 #include <string>
 #include <type_traits>
+#include <vector>
 
 #include "lib/base/unique_c.hpp"
 
@@ -41,27 +45,27 @@ double percent(std::uint64_t used, std::uint64_t total) {
 }
 
 // The line has "type legs health in-sync/all" and, since Linux 3.11, "action mismatches" and more.
-// If only the first of these two is present, libdevmapper reads beyond the end of the line.
-bool is_truncated_raid_status(const std::string& line) {
-  constexpr int kFieldsWithAction = 5;
-  std::istringstream fields{line};
-  int count = 0;
-  for (std::string field; fields >> field;) ++count;
-  return count == kFieldsWithAction;
-}
-
-// libdevmapper takes the number of legs as the size of a buffer, without a check. A RAID of
-// device-mapper has at most 253 legs.
-bool has_number_of_legs(const std::string& line) {
-  const std::size_t space = line.find(' ');
-  if (space == std::string::npos) return false;
-  std::uint8_t legs = 0;
-  const char* const end = line.data() + line.size();
-  return std::from_chars(line.data() + space + 1, end, legs).ec == std::errc{};
+// libdevmapper trusts this form: it reads beyond the end of a line that has an action and no
+// mismatches, and it takes the number of legs as the size of a buffer.
+bool has_form_of_raid_status(const std::string& line) {
+  constexpr std::size_t kFieldsWithoutAction = 4;
+  constexpr std::size_t kMaxLegs = 253;  // MAX_RAID_DEVICES of the kernel's dm-raid.
+  std::istringstream stream{line};
+  std::vector<std::string> fields;
+  for (std::string field; stream >> field;) fields.push_back(field);
+  if (fields.size() < kFieldsWithoutAction || fields.size() == kFieldsWithoutAction + 1)
+    return false;
+  // libdevmapper splits the line at each space, and must find the same fields.
+  if (!line.starts_with(fmt::to_string(fmt::join(fields, " ")))) return false;
+  std::size_t legs = 0;
+  const char* const end = fields[1].data() + fields[1].size();
+  const auto number = std::from_chars(fields[1].data(), end, legs);
+  return number.ec == std::errc{} && number.ptr == end && legs <= kMaxLegs &&
+         fields[2].size() <= kMaxLegs;
 }
 
 Result<model::TargetStatus> parse_raid(const std::string& line) {
-  if (is_truncated_raid_status(line) || !has_number_of_legs(line)) return not_status("raid", line);
+  if (!has_form_of_raid_status(line)) return not_status("raid", line);
   const Parsed status{&dm_get_status_raid, line};
   if (!status) return not_status("raid", line);
   return model::RaidStatus{.health = status->dev_health != nullptr ? status->dev_health : "",
