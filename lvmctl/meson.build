@@ -5,6 +5,10 @@ lvmctl_args = [
   '-DLVMD_LIBEXECDIR="' + libexecdir + '"',
   '-DLVMD_SBINDIR="' + get_option('prefix') / get_option('sbindir') + '"',
 ]
+# stable_sort of libstdc++ 12 calls a deprecated function, which clang reports as our use of it.
+if meson.get_compiler('cpp').get_id() == 'clang'
+  lvmctl_args += '-Wno-deprecated-declarations'
+endif
 lvmctl_deps = [client_dep, fs_types_dep, json_dep, libmount_dep, yaml_dep]
 lvmctl = static_library(
   'lvmctl',
