@@ -21,12 +21,12 @@ Status request_erasure_of_used(const Disk& disk, std::vector<Segment> segments) 
 }
 
 // LVM changes the number of legs only in a complete group.
-Status convert_with_stand_ins(const Disk& disk, const std::string& volume, const char* change,
-                              const std::vector<std::string>& devices) {
+Status convert_with_stand_ins(const Disk& disk, const LvmPv& leaving, const std::string& volume,
+                              const char* change, const std::vector<std::string>& devices) {
   std::vector<std::string> command;
   for (const LvmPv& pv : disk.view.group.pvs)
     if (pv.is_missing()) command.insert(command.end(), {LVMD_LIBEXECDIR "/with-stand-in", pv.id});
-  const std::string& settings = command.empty() ? disk.view.settings : disk.pv()->settings_without;
+  const std::string& settings = command.empty() ? disk.view.settings : leaving.settings_without;
   command.insert(command.end(), {"lvm", "lvconvert", "--yes", "--config=" + settings, change,
                                  disk.path_of(volume)});
   command.insert(command.end(), devices.begin(), devices.end());
@@ -53,7 +53,8 @@ Status rebuild_leg(Disk& disk, const Leg& leg, const std::vector<Segment>& targe
   static_cast<void>(
       wait_for_legs(disk.volume_group, disk.view, "waiting for " + leg.volume, leg.volume));
   RETURN_IF_ERROR(disk.read());
-  if (!group.volumes.contains(leg.volume) || disk.pv() == nullptr) return {};
+  const LvmPv* const leaving = disk.pv();
+  if (!group.volumes.contains(leg.volume) || leaving == nullptr) return {};
   RETURN_IF_ERROR(check_other_leg(group, leg));
   std::vector<std::string> new_devices;
   std::vector<std::string> old_devices;
@@ -64,8 +65,7 @@ Status rebuild_leg(Disk& disk, const Leg& leg, const std::vector<Segment>& targe
   }
   if (!targets.empty()) {
     std::vector<std::string> command{
-        "lvconvert", "--yes",
-        disk.pv()->is_missing() ? "--repair" : "--replace=" + disk.pv()->device,
+        "lvconvert", "--yes", leaving->is_missing() ? "--repair" : "--replace=" + leaving->device,
         disk.path_of(leg.volume)};
     command.insert(command.end(), new_devices.begin(), new_devices.end());
     Status replaced = run_lvm(disk.view, command);
@@ -77,9 +77,10 @@ Status rebuild_leg(Disk& disk, const Leg& leg, const std::vector<Segment>& targe
     for (const std::size_t index : lv.disks)
       if (leg_of(name) == leg && !is_leaving(disk, group.pvs[index]))
         old_devices.push_back(group.pvs[index].device);
-  RETURN_IF_ERROR(convert_with_stand_ins(disk, leg.volume, "--mirrors=-1", old_devices));
-  return targets.empty() ? Status{}
-                         : convert_with_stand_ins(disk, leg.volume, "--mirrors=+1", new_devices);
+  RETURN_IF_ERROR(convert_with_stand_ins(disk, *leaving, leg.volume, "--mirrors=-1", old_devices));
+  return targets.empty()
+             ? Status{}
+             : convert_with_stand_ins(disk, *leaving, leg.volume, "--mirrors=+1", new_devices);
 }
 
 }  // namespace

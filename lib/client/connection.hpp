@@ -66,8 +66,8 @@ class Connection {
   [[nodiscard]] Status exchange_without_timeout(const Exchange& exchange);
 
   // Like exchange_without_timeout(), and calls `callback` with each message of the stream that
-  // `open` returns. Returns Unavailable if the first message, which lvmd sends at once [P-WATCH-1],
-  // takes more than 30 s.
+  // `open` returns, and with the context that cancels the stream. Returns Unavailable if the first
+  // message, which lvmd sends at once [P-WATCH-1], takes more than 30 s.
   template <typename Message, typename Open, typename Callback>
   [[nodiscard]] Status watch_stream(const Open& open, const Callback& callback) {
     bool is_first = true;
@@ -76,7 +76,7 @@ class Connection {
       std::jthread deadline = start_first_message_timer(context);
       for (Message state; stream->Read(&state);) {
         if (std::exchange(is_first, false)) deadline.request_stop();
-        callback(state);
+        callback(state, context);
       }
       deadline.request_stop();
       return stream->Finish();

@@ -256,16 +256,12 @@ class LvmdClient final : public VolumeService {
   Status watch(const CapacityCallback& callback) override {
     // The stream ends when lvmd is replaced, so its features are read once for each stream.
     std::optional<Result<std::set<std::string>>> known;
-    grpc::ClientContext* call = nullptr;
     const Status ended = lvmd_.watch_stream<proto::WatchResponse>(
-        [&](grpc::ClientContext& context) {
-          call = &context;
-          return groups_->Watch(&context, proto::Empty{});
-        },
-        [&](const proto::WatchResponse& state) {
+        [&](grpc::ClientContext& context) { return groups_->Watch(&context, proto::Empty{}); },
+        [&](const proto::WatchResponse& state, grpc::ClientContext& context) {
           if (!known) known = features();
           // The next message may be hours away, but the caller repeats a failed watch.
-          if (!*known) return call->TryCancel();
+          if (!*known) return context.TryCancel();
           Capacity capacity = to_capacity(state);
           capacity.features = **known;
           callback(capacity);

@@ -32,7 +32,9 @@ class VolumeUseClient final : public VolumeUseService {
         [&](grpc::ClientContext& context) {
           return mounts_->Watch(&context, v1::WatchMountsRequest{});
         },
-        [&](const v1::VolumesInUse& message) { callback(to_uses(message)); });
+        [&](const v1::VolumesInUse& message, grpc::ClientContext& /*context*/) {
+          callback(to_uses(message));
+        });
   }
 
   void stop() override { lvmd_.cancel_all(); }

@@ -189,10 +189,10 @@ TEST_CASE("lvcreate agrees with the bounds in a fragmented group [P-AVAIL-2, P-A
 }
 
 TEST_CASE("lvcreate agrees with the bounds in many fragmented groups [P-AVAIL-2]", "[.][long]") {
-  static const unsigned first_seed = std::random_device{}();
+  static const unsigned kFirstSeed = std::random_device{}();
   const unsigned round = GENERATE(range(0U, 16U));
   // Each section adds to the report. Without that, the runner takes the long case for a hang.
-  DYNAMIC_SECTION("round " << round) { check_offers(Pvs::kFragmented, first_seed + round); }
+  DYNAMIC_SECTION("round " << round) { check_offers(Pvs::kFragmented, kFirstSeed + round); }
 }
 
 TEST_CASE("the available space is exact for equal empty PVs [P-AVAIL-2]", "[.][long]") {

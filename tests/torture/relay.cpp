@@ -74,7 +74,7 @@ bool relay(std::istream& calls, std::ostream& answers) {
     const auto* const method = protobuf::DescriptorPool::generated_pool()->FindMethodByName(
         call.at("method").get<std::string>());
     const auto request = method != nullptr ? new_message(method->input_type()) : nullptr;
-    if (!request ||
+    if (method == nullptr ||
         !protobuf::util::JsonStringToMessage(call.at("request").dump(), request.get()).ok()) {
       std::cerr << "torture-client: this is not a call: " << line << '\n';
       return false;

@@ -1,7 +1,9 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include <cerrno>
 #include <csignal>
+#include <system_error>
 
 #include "lvmd/v1/move.pb.h"
 #include "reconciler/moves/tls.hpp"
@@ -12,6 +14,7 @@ namespace {
 
 std::string unused_loopback_address() {
   const UniqueFd socket{::socket(AF_INET, SOCK_STREAM, 0)};
+  if (socket.get() < 0) throw std::system_error{errno, std::generic_category(), "socket"};
   sockaddr_in address{};
   socklen_t size = sizeof address;
   REQUIRE(::listen(socket.get(), 1) == 0);
