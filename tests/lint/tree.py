@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-INSTALL_TREE = ROOT / ".cache" / "install"
+INSTALL_TREE = ROOT / ".cache" / "install-lint"
 """The installed files. `./dev` makes them before the suite runs."""
 
 CPP = (".cpp", ".hpp")

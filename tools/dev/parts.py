@@ -16,7 +16,7 @@ from pathlib import Path
 
 from tools.testbed import build, process, vm_session
 from tools.testbed.errors import DevError
-from tools.testbed.paths import LOGS, ROOT
+from tools.testbed.paths import CACHE, LOGS, ROOT
 from tools.testbed.progress import Progress
 from tools.testbed.vm import hosts
 
@@ -95,7 +95,7 @@ class Runner:
 
     def _make(self, part: Part) -> None:
         """Builds and installs what the part needs, once, because other parts may use the result."""
-        install = vm_session.install_tree if "vm" in part.groups else build.install_tree
+        install = vm_session.install_tree if "vm" in part.groups else _install_for_lint
         with self._making:
             if "vm" in part.groups and (part.node, part.host) not in self._made:
                 vm_session.snapshot(self.progress, part.node, part.host)
@@ -106,7 +106,7 @@ class Runner:
                 build.build(self.progress, part.variant)
                 self._made.add(part.variant)
             runs_in_build = part.variant is not build.GCC or part.program and "vm" not in part.groups
-            if not (runs_in_build or self._made & {install, vm_session.install_tree}):
+            if not (runs_in_build or install in self._made):
                 install(self.progress)
                 self._made.add(install)
 
@@ -178,6 +178,11 @@ def _reported(runner: Runner, one_of_several: bool) -> Callable[[Part], Result]:
         return result
 
     return run
+
+
+def _install_for_lint(progress: Progress) -> Path:
+    """A separate tree, because the VMs of another ./dev need the additional files in theirs."""
+    return build.install_tree(progress, build.Tree(CACHE / "install-lint"))
 
 
 def _pytest(part: Part, *options: str) -> list[str]:

@@ -11,6 +11,7 @@ import re
 import shutil
 import subprocess
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 from pathlib import Path
@@ -18,6 +19,7 @@ from pathlib import Path
 from . import packages, process
 from .paths import BUILD, CACHE, INSTALL_TREE, ROOT
 from .progress import Progress
+from .vm import disks
 
 _NINJA_STATUS = re.compile(r"^\[(\d+)/(\d+)\]")
 
@@ -145,8 +147,10 @@ class Tree:
 TEST_PROGRAMS = ("/usr/lib/lvmd/tests/*", "/usr/lib/lvmd/bench/*")
 
 
-def install_tree(progress: Progress, tree: Tree = Tree()) -> Path:
-    """Builds the files of `tree`, and returns its path."""
+def install_tree(progress: Progress, tree: Tree = Tree(),
+                 complete: Callable[[Path], None] | None = None) -> Path:
+    """Builds the files of `tree`, and returns its path. `complete` adds files to the new directory
+    before it replaces the old one. A VM that starts meanwhile gets one of them as a whole."""
     CACHE.mkdir(exist_ok=True)
     unfinished = CACHE / "unfinished-install"
     # Another ./dev may do the same at this time.
@@ -159,8 +163,9 @@ def install_tree(progress: Progress, tree: Tree = Tree()) -> Path:
             process.logged("installing into a directory",
                            ["meson", "install", "-C", build(progress, tree.variant), "--no-rebuild",
                             "--strip", "--destdir", unfinished], progress, log_name="install")
-        shutil.rmtree(tree.path, ignore_errors=True)
-        unfinished.rename(tree.path)
+        if complete:
+            complete(unfinished)
+        disks.replace_tree(tree.path, unfinished)
     return tree.path
 
 

@@ -86,14 +86,15 @@ def prepare_programs(progress: Progress) -> None:
 
 def install_tree(progress: Progress, tree: Tree = Tree()) -> Path:
     """As `build.install_tree`, with the programs that a host gets from other sources."""
-    path = build.install_tree(progress, tree)
-    for name, place in _PROGRAMS.items():
-        if tree.has(place):
-            installed = path / place.lstrip("/")
-            installed.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy2(go_program(name, progress), installed)
-    _add_libraries(path)
-    return path
+    def complete(path: Path) -> None:
+        for name, place in _PROGRAMS.items():
+            if tree.has(place):
+                installed = path / place.lstrip("/")
+                installed.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy2(go_program(name, progress), installed)
+        _add_libraries(path)
+
+    return build.install_tree(progress, tree, complete)
 
 
 def _add_libraries(tree: Path) -> None:

@@ -1,7 +1,12 @@
 """Makes disk images: empty qcow2 disks, overlays, and raw ext4 disks with the files of a
 directory."""
 
+import contextlib
+import fcntl
+import os
+import shutil
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 
 from .entry import BuildError
@@ -49,7 +54,27 @@ def make_filled(path: Path, size: int, tree: Path | None) -> None:
         file.truncate(size)
     # Without a journal, because the disk is read-only; -m 0 leaves no space unused.
     filling = ["-d", str(tree)] if tree else []
-    _checked(
-        [*MKE2FS, "-m", "0", "-O", "^has_journal", *filling, str(path)],
-        f"put {tree} on a disk of {size >> 20} MiB",
-    )
+    with _parent_locked(tree, fcntl.LOCK_SH) if tree else contextlib.nullcontext():
+        _checked(
+            [*MKE2FS, "-m", "0", "-O", "^has_journal", *filling, str(path)],
+            f"put {tree} on a disk of {size >> 20} MiB",
+        )
+
+
+def replace_tree(tree: Path, new: Path) -> None:
+    """Renames `new` to `tree`, which may exist. Waits for each `make_filled` that reads `tree`, in
+    any process."""
+    with _parent_locked(tree, fcntl.LOCK_EX):
+        shutil.rmtree(tree, ignore_errors=True)
+        new.rename(tree)
+
+
+@contextlib.contextmanager
+def _parent_locked(tree: Path, mode: int) -> Iterator[None]:
+    """A lock on `tree` itself would not apply to its replacement."""
+    descriptor = os.open(tree.parent, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        fcntl.flock(descriptor, mode)
+        yield
+    finally:
+        os.close(descriptor)
