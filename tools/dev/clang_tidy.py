@@ -55,7 +55,7 @@ class _Check:
 
 
 def run(progress: Progress) -> Result:
-    """One case per unit and pass."""
+    """One case per unit and pass. Prints each finding at once, because a run can take hours."""
     begin = time.monotonic()
     result = Result("clang-tidy")
     packages.ensure("full")
@@ -70,7 +70,9 @@ def run(progress: Progress) -> Result:
 
     def look(check: _Check) -> None:
         case = _look(check)
-        if not case.problem:
+        if case.problem:
+            progress(f"{case.name}: {case.problem}")
+        else:
             check.mark.touch()
         progress.status(case.name)
         result.cases.append(case)

@@ -46,6 +46,9 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         for check in (_clang_build, clang_tidy.run):
             results.append(check(progress))
             report(results[-1])
+            # clang-tidy needs the headers that the build generates, and its list of dependencies.
+            if results[-1].failures:
+                break
     return total(results)
 
 
