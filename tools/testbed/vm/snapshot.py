@@ -50,6 +50,10 @@ _FORGET_BUILD = "blockdev --flushbufs /dev/disk/by-id/virtio-build\n"
 _SETTLED = "journalctl --sync; sync"
 
 
+class _Crashed(BuildError):
+    """QEMU or the guest stopped before the state was saved."""
+
+
 @dataclass(frozen=True)
 class Snapshot:
     """A saved VM. Its files never change."""
@@ -88,10 +92,19 @@ def ensure_snapshot(
         image_id(image), qemu.version(architecture), " ".join(words), sizes, Path(__file__),
         *variant.parts()
     )
-    directory = entry(
-        cache, variant.kind("snapshot"), key,
-        lambda place: _make(place, image, accelerator, variant, report),
-    )
+
+    def make() -> Path:
+        return entry(cache, variant.kind("snapshot"), key,
+                     lambda place: _make(place, image, accelerator, variant, report))
+
+    try:
+        directory = make()
+    except _Crashed as error:
+        # A boot switches many static keys (see PREPARATION), and runs nothing of lvmd.
+        if accelerator == "kvm":
+            raise
+        report(f"the emulated VM crashed during its boot, and boots once more: {error}")
+        directory = make()
     return Snapshot(directory, image, accelerator, architecture)
 
 
@@ -122,7 +135,9 @@ def _make(
         _boot(Agent(machine.agent), variant, report)
         report("saving the VM")
         _save(machine, directory / "state")
-    except (AgentError, BuildError) as error:
+    except AgentError as error:
+        raise _Crashed(f"{error}\n{machine.diagnosis()}") from None
+    except BuildError as error:
         raise BuildError(f"{error}\n{machine.diagnosis()}") from None
     finally:
         machine.quit()
