@@ -173,7 +173,7 @@ LONG = (
     )),
     # These cases compile the packages.
     Suite("long-packaging", (
-        _long("chart", "tests/chart/long_*.py", 30, 3, ("e2e", "chart", "push"), _KUBERNETES),
+        _long("chart", "tests/chart/long_*.py", 30, 3, ("e2e", "push"), _KUBERNETES),
         _long("packages", "tests/system/long_packages.py", 240, 80, _PACKAGE, ("topolvm-lvmd",)),
         _long("release", "tests/release/long_*.py", 180, 20,
               (*_PACKAGE, "release", "push", "fleet")),
