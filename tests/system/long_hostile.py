@@ -11,6 +11,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import pytest
+
 from tools.testbed.grpc_call import Answer
 from tools.testbed.node import machine
 from tools.testbed.vm.machine import CommandFailed
@@ -18,6 +20,8 @@ from tools.testbed.vm.machine import CommandFailed
 from .tenant_node import IMAGES, NAMES, TenantNode, host_state, make_images
 from .transfer_node import MIB, local, new_id
 
+# The only case takes 55 minutes without KVM, and twice as long on a slow host.
+pytestmark = pytest.mark.timeout(2 * 60 * 60)
 # Not in the VM's image: mdadm would be in its initramfs, which is made without lvmd's rules.
 _PACKAGES = ("mdadm", "cryptsetup-bin", "libpopt0", "fdisk")
 _UNPACK = """
