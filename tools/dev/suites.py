@@ -162,6 +162,11 @@ LONG = (
         _long("cluster-variations", "tests/cluster/test_*.py tests/cluster/long_*.py", 150, 12,
               _E2E, _CLUSTER),
     ), side_by_side=True),
+    # These nodes need both CPUs. Beside a second VM, kubelet misses heartbeats and probes time out.
+    Suite("long-cluster-load", (
+        _long("cluster-load", "tests/cluster/long_many.py tests/cluster/long_pods.py "
+              "tests/cluster/long_move_pods.py", 150, 40, _E2E, _CLUSTER),
+    )),
     # The programs of others have timeouts that a second VM makes them miss.
     Suite("long-conformance", (
         _long("differential", "tests/differential/test_differential.py", 25, 8, _E2E,
