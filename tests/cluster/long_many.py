@@ -17,7 +17,8 @@ from .claim_case import ClaimCase
 
 _PODS = 50
 _SIZE = "64Mi"
-_LIMIT_SECONDS = 900.0
+# Without KVM, the pods run after 14 minutes, and a slow host takes twice as long.
+_LIMIT_SECONDS = 1800.0
 
 
 class Many(ClaimCase):
@@ -46,7 +47,7 @@ class Many(ClaimCase):
         self.assertEqual(len(handles & self.volumes()), _PODS)
         begin = time.monotonic()
         for kind in ("pod", "persistentvolumeclaim"):
-            self.fixture.plane.kubectl("delete", kind, *names, "--timeout=600s")
+            self.fixture.plane.kubectl("delete", kind, *names, "--timeout=1200s")
         self.eventually("all volumes are gone",
                         lambda: not any(claim.logical_volume() for claim in claims),
                         lambda: [claim.name for claim in claims if claim.logical_volume()],
@@ -61,7 +62,7 @@ class Many(ClaimCase):
         """Creates the objects, and deletes them after the case."""
         everything = json.dumps({"apiVersion": "v1", "kind": "List", "items": manifests})
         self.addCleanup(self.fixture.plane.kubectl, "delete", "--filename=-", "--ignore-not-found",
-                        "--timeout=600s", input=everything)
+                        "--timeout=1200s", input=everything)
         self.fixture.plane.kubectl("create", "--filename=-", input=everything)
 
     def volumes(self) -> set[str]:

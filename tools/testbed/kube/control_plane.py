@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -167,18 +168,20 @@ class ControlPlane:
     def kubectl(self, *arguments: str | Path, input: str | None = None,
                 token: str | None = None) -> str:
         """kubectl's standard output. Raises KubeError, with its standard error, if it fails. Acts
-        as admin, or as the user of the bearer `token`."""
+        as admin, or as the user of the bearer `token`. An argument `--timeout=Ns` extends the time
+        limit by N seconds."""
         strings = [str(word) for word in arguments]
         command = [str(self._kubectl), f"--kubeconfig={self.kubeconfig}",
                    f"--cache-dir={self._workdir / 'kubectl-cache'}", *strings]
         if token is not None:
             command.append(f"--token={token}")
         shown = f"kubectl {' '.join(strings)}"
+        seconds = _KUBECTL_SECONDS + sum(map(int, re.findall(r" --timeout=(\d+)s\b", shown)))
         try:
             done = subprocess.run(command, input=input or "", capture_output=True, text=True,
-                                  check=False, timeout=_KUBECTL_SECONDS)
+                                  check=False, timeout=seconds)
         except subprocess.TimeoutExpired as error:
-            raise KubeError(f"{shown} took more than {_KUBECTL_SECONDS:.0f} s") from error
+            raise KubeError(f"{shown} took more than {seconds:.0f} s") from error
         if done.returncode != 0:
             raise KubeError(f"{shown} failed with exit code {done.returncode}: "
                             f"{done.stderr.strip()}")
