@@ -69,9 +69,9 @@ std::optional<Error> check_source(const LogicalVolume& desired, const Source& so
   if (source.volume_id.empty())
     return make_error(Code::kUnavailable, "spec.source \"{}\" has no volume yet", name)
         .because(reconciler_reason::kSourceNotReady);
-  if (source.size && wanted < *source.size)
+  if (!is_snapshot(desired) && source.size && wanted < *source.size)
     return make_error(Code::kOutOfRange,
-                      "spec.size \"{}\" is less than the {} of spec.source \"{}\": a snapshot must "
+                      "spec.size \"{}\" is less than the {} of spec.source \"{}\": a clone must "
                       "be at least as large as its source",
                       desired.spec.size, format_quantity(*source.size), name)
         .because(reconciler_reason::kSmallerThanSource);

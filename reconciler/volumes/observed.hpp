@@ -55,8 +55,8 @@ struct Source {
 // spec.accessType [R-SRC-2].
 [[nodiscard]] std::optional<Error> check_source_fields(const LogicalVolume& desired);
 
-// Returns an error if `source` does not allow a snapshot of size `wanted`. Unavailable means that
-// the source has no volume yet [R-SRC-4].
+// Returns an error if `source` does not allow a snapshot, or a clone of size `wanted`. Unavailable
+// means that the source has no volume yet [R-SRC-4].
 [[nodiscard]] std::optional<Error> check_source(const LogicalVolume& desired, const Source& source,
                                                 Quantity wanted);
 

@@ -106,6 +106,12 @@ VolumeStep plan_restored(const LogicalVolume& desired, const VolumeObserved& obs
   return Yield{};
 }
 
+// An expansion of the source can overtake a snapshot, even after the source's status was read, so
+// only lvmd knows the size [R-SRC-3].
+Quantity size_of_copy(const LogicalVolume& desired, const Source& source, Quantity wanted) {
+  return is_snapshot(desired) && source.size && wanted <= *source.size ? Quantity{} : wanted;
+}
+
 // The finalizer is added only after the device class is found, because an object with a wrong class
 // must not keep a finalizer or a record [R-REC-2].
 VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& observed,
@@ -115,15 +121,15 @@ VolumeStep plan_create(const LogicalVolume& desired, const VolumeObserved& obser
   if (constraint.creation == CreationMode::kUndecided) return Yield{};
   if (constraint.creation == CreationMode::kRestore)
     return plan_restored(desired, observed, constraint, size);
-  const bool is_snapshot = !desired.spec.source.empty();
-  if (is_snapshot && !observed.size) {
+  const bool is_copy = !desired.spec.source.empty();
+  if (is_copy && !observed.size) {
     if (!observed.source) return FindSource{};
     if (auto unmet = check_source(desired, *observed.source, size))
       return UnmetPrecondition{std::move(*unmet)};
   }
   if (!desired.has_metadata || desired.uid.empty()) return AddFinalizer{};  // [R-CREATE-1, R-REC-1]
-  if (!observed.size && is_snapshot)
-    return CreateSnapshot{observed.source->volume_id, size,
+  if (!observed.size && is_copy)
+    return CreateSnapshot{observed.source->volume_id, size_of_copy(desired, *observed.source, size),
                           constraint.creation == CreationMode::kBackup ? desired.volume_id() : ""};
   // No pod can use the target of a move before it is complete [R-CREATE-3, R-MOVE-1].
   if (!observed.size)

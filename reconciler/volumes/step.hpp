@@ -114,6 +114,7 @@ struct CreateSnapshot {
   static constexpr StepTraits kTraits = volume_step("create snapshot");
   // The name of the source LV.
   std::string source;
+  // 0 for the size that the source has when lvmd takes the snapshot [P-SIZE-2].
   Quantity size;
   // The id of the backup for which the snapshot is made, or empty [R-ONLINE-17].
   std::string backup{};

@@ -82,3 +82,19 @@ class Sources(Case):
         self.assert_no_volume(uid)
         clone.change(size="64Mi")
         self.wait_for_size(clone, "64Mi")
+
+    def test_a_snapshot_that_an_expansion_overtakes(self) -> None:
+        """[R-SRC-3]"""
+        source, source_uid = self.source()
+        source.change(size="80Mi")
+        self.wait_for_size(source, "80Mi")
+        first, first_uid = self.of(source, "64Mi", "ro", "-first")
+        self.wait_for_size(first, "80Mi")
+        self.assert_volume(first_uid, 80 * MIB)
+
+        # The LV is larger than the status says until the reconciler has recorded an expansion.
+        self.shell(f"lvextend -L 96m {VOLUME_GROUP}/{source_uid}")
+        second, second_uid = self.of(source, "80Mi", "ro", "-second")
+        self.wait_for_size(second, "96Mi")
+        self.assert_volume(second_uid, 96 * MIB)
+        self.assertEqual(self.read(second_uid), "of the source")

@@ -221,7 +221,7 @@ class FakeService : public client::VolumeService {
     if (error) return std::unexpected(*error);
     owners[volume.name] = owner;
     claims[volume.name] = claim;
-    return volumes[volume.name] = size;
+    return volumes[volume.name] = size.value == 0 ? volumes.at(source) : size;
   }
   Status revert(const client::VolumeName& volume, const std::string& snapshot,
                 const std::string& /*request_time*/) override {

@@ -45,6 +45,7 @@ class OnlineWorld {
     origin.status.current_size = kWanted;
     origin.key.name = "origin";
     store.others[origin.key] = origin;
+    service.volumes["uid-o"] = kWanted;
   }
 
   // The object is a volume that is created from the snapshot "snapshot-1".

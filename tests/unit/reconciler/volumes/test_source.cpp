@@ -107,6 +107,23 @@ TEST_CASE("an unusable source is an error and never leads to an empty volume [R-
   }
 }
 
+TEST_CASE("a read-only snapshot takes the size that its source has then [R-SRC-3]",
+          "[reconciler][plan]") {
+  LogicalVolume volume = clone_of("origin");
+  volume.spec.access_type = "ro";
+  volume.has_metadata = volume.has_finalizer = true;
+  Source source = ready_source();
+  Quantity size{};
+  SECTION("the source has the requested size") {}
+  SECTION("the source was expanded") { source.size = Quantity{kRequested.value + 4096}; }
+  SECTION("unless the object asks for more") {
+    source.size = Quantity{kRequested.value - 4096};
+    size = kRequested;
+  }
+  CHECK(plan_volume(volume, {.looked_up = true, .source = source}) ==
+        VolumeStep{lvmd::reconciler::CreateSnapshot{.source = "uid-1", .size = size}});
+}
+
 TEST_CASE("lvmd checks the size when the source has none [R-SRC-4]", "[reconciler][plan]") {
   Source source = ready_source();
   source.size.reset();
