@@ -14,8 +14,8 @@ from pathlib import Path
 from tools.testbed import paths
 from tools.testbed.node import Node
 from tools.testbed.progress import Progress
-from tools.testbed.vm_session import installed_vm
 
+from .bench_vm import bench_vm
 from .options import Options
 
 # The speed of a shared host drifts within seconds, so the turns are short. Their number is even, so
@@ -78,8 +78,7 @@ def run(progress: Progress, output: Path, _options: Options) -> int:
     rows = []
     with tempfile.TemporaryDirectory(dir=paths.CACHE) as share:
         _copy_fio(Path(share))
-        # lvmd is not in the path of the data, so the build of the tests serves.
-        with installed_vm(progress, Path(share)) as machine:
+        with bench_vm(progress, Path(share)) as machine:
             node = Node(machine, _GROUP, None)
             node.shell(_VOLUMES)
             for load in _LOADS:
