@@ -32,8 +32,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// If the server's health check of itself takes longer, the server counts as stuck.
+// A pause or an overload of the host can use up the timeout of a health check, and the supervisor
+// does not repeat its ping. So the attempts together last longer than the supervisor waits.
 constexpr auto kSelfCheckTimeout = 4s;
+constexpr int kSelfCheckAttempts = 4;
 // How often a shutdown that waits for calls checks that the supervisor is still running.
 constexpr auto kStopInterval = 500ms;
 // How long the server waits for the last responses to be sent before it exits.
@@ -133,7 +135,9 @@ class Frontend {
   }
 
   [[nodiscard]] bool is_responsive() {
-    return endpoints_.at(SocketKind::kFull)->is_responsive(kSelfCheckTimeout);
+    for (int attempt = 0; attempt < kSelfCheckAttempts; ++attempt)
+      if (endpoints_.at(SocketKind::kFull)->is_responsive(kSelfCheckTimeout)) return true;
+    return false;
   }
 
  private:

@@ -2,7 +2,11 @@
 // calls that the caller cancelled.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <sys/ptrace.h>
+#include <sys/wait.h>
 
+#include <filesystem>
+#include <fstream>
 #include <functional>
 #include <future>
 #include <string>
@@ -155,4 +159,27 @@ TEST_CASE("none of many calls ends with CANCELLED when the supervisor dies [P-ST
 
 TEST_CASE("none of many calls ends with CANCELLED when the server is killed [P-STOP-4]", "[rpc]") {
   end_amid_a_crowd([](fakes::FakeNode& node) { node.kill_server(); });
+}
+
+// The supervisor kills a server that leaves one ping unanswered. The case withholds the CPU from
+// the threads that run gRPC's callbacks, as an overloaded host does.
+TEST_CASE("the server answers a ping after one slow health check [P-RUN-9]", "[rpc]") {
+  constexpr auto kLongerThanCheck = 4500ms;
+  const auto node = start_node();
+  REQUIRE(node->ping());
+  std::vector<pid_t> stopped;
+  for (const auto& task :
+       std::filesystem::directory_iterator{fmt::format("/proc/{}/task", node->pid())}) {
+    std::string name;
+    std::ifstream{task.path() / "comm"} >> name;
+    if (name != "nexting_thread") continue;
+    const pid_t thread = stopped.emplace_back(std::stoi(task.path().filename()));
+    REQUIRE(::ptrace(PTRACE_SEIZE, thread, nullptr, nullptr) == 0);
+    REQUIRE(::ptrace(PTRACE_INTERRUPT, thread, nullptr, nullptr) == 0);
+    REQUIRE(::waitpid(thread, nullptr, __WALL) == thread);
+  }
+  auto answer = std::async(std::launch::async, [&node] { return node->ping(); });
+  CHECK(answer.wait_for(kLongerThanCheck) == std::future_status::timeout);
+  for (const pid_t thread : stopped) CHECK(::ptrace(PTRACE_DETACH, thread, nullptr, nullptr) == 0);
+  CHECK(answer.get());
 }
