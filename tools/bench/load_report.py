@@ -40,5 +40,5 @@ def rows(stored: Mapping[str, Any]) -> list[list[str]]:
 
 
 def _activity(idle: Mapping[str, Any]) -> str:
-    rate = sum(idle.get("wakeups", {}).values()) / idle["seconds"]
-    return f"{idle['processor_percent']:.3f} % of a processor" + f", {rate:.2f} wake-ups a second" * bool(rate)
+    rate = sum(idle["wakeups"].values()) / idle["seconds"]
+    return f"{idle['processor_percent']:.3f} % of a processor, {rate:.2f} wake-ups a second"
