@@ -9,6 +9,7 @@
 #include <fstream>
 #include <functional>
 #include <future>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -166,20 +167,25 @@ TEST_CASE("none of many calls ends with CANCELLED when the server is killed [P-S
 TEST_CASE("the server answers a ping after one slow health check [P-RUN-9]", "[rpc]") {
   constexpr auto kLongerThanCheck = 4500ms;
   const auto node = start_node();
-  REQUIRE(node->ping());
-  std::vector<pid_t> stopped;
-  for (const auto& task :
-       std::filesystem::directory_iterator{fmt::format("/proc/{}/task", node->pid())}) {
-    std::string name;
-    std::ifstream{task.path() / "comm"} >> name;
-    if (name != "nexting_thread") continue;
-    const pid_t thread = stopped.emplace_back(std::stoi(task.path().filename()));
-    REQUIRE(::ptrace(PTRACE_SEIZE, thread, nullptr, nullptr) == 0);
-    REQUIRE(::ptrace(PTRACE_INTERRUPT, thread, nullptr, nullptr) == 0);
-    REQUIRE(::waitpid(thread, nullptr, __WALL) == thread);
+  std::set<pid_t> stopped;
+  std::future<Status> answer;
+  bool is_slow = false;
+  // A thread gets its name only when it first runs, so one round can miss it.
+  for (int round = 0; round < 1000 && !is_slow; ++round) {
+    for (const auto& task :
+         std::filesystem::directory_iterator{fmt::format("/proc/{}/task", node->pid())}) {
+      std::string name;
+      std::ifstream{task.path() / "comm"} >> name;
+      const pid_t thread = std::stoi(task.path().filename());
+      if (name != "nexting_thread" || !stopped.insert(thread).second) continue;
+      REQUIRE(::ptrace(PTRACE_SEIZE, thread, nullptr, nullptr) == 0);
+      REQUIRE(::ptrace(PTRACE_INTERRUPT, thread, nullptr, nullptr) == 0);
+      REQUIRE(::waitpid(thread, nullptr, __WALL) == thread);
+    }
+    answer = std::async(std::launch::async, [&node] { return node->ping(); });
+    is_slow = answer.wait_for(kLongerThanCheck) == std::future_status::timeout;
   }
-  auto answer = std::async(std::launch::async, [&node] { return node->ping(); });
-  CHECK(answer.wait_for(kLongerThanCheck) == std::future_status::timeout);
+  CHECK(is_slow);
   for (const pid_t thread : stopped) CHECK(::ptrace(PTRACE_DETACH, thread, nullptr, nullptr) == 0);
   CHECK(answer.get());
 }
