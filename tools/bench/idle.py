@@ -12,7 +12,8 @@ from .samples import BenchError
 
 # LVM creates and deletes a file there for each lock that it takes, for any program.
 _LOCKS = "/run/lock/lvm"
-# The kernel reports every program that is started.
+# The kernel reports every program that is started. The event stays enabled, because the kernel patches
+# its own code at each change of it, and an emulated VM with two CPUs can hang while it does so.
 _WATCH = """
 set -eo pipefail
 trace=/sys/kernel/tracing
@@ -26,12 +27,13 @@ sleeps() {{
       /^voluntary/ {{print "sleeps:", name "/" thread, sign $2}}' /proc/$pid/task/*/status
   done
 }}
-enable() {{ echo $1 >$trace/events/sched/sched_process_exec/enable; }}
+enable() {{ echo $1 >$trace/tracing_on; }}
 
 before=$(locks)
 vgs >/dev/null
 [[ $(locks) != "$before" ]] || {{ echo "a command of LVM leaves {locks} as it was"; exit 1; }}
 
+echo 1 >$trace/events/sched/sched_process_exec/enable
 echo >$trace/trace
 enable 1
 sleeps -
