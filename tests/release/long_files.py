@@ -12,6 +12,7 @@ import pytest
 
 from tests import documents
 from tools.image import PROGRAMS
+from tools.package import repositories
 from tools.testbed import vm_session
 from tools.testbed.paths import ROOT
 from tools.testbed.progress import Progress
@@ -36,6 +37,25 @@ def test_a_wrong_argument_is_refused_before_the_build(tmp_path: Path, options: t
                           capture_output=True, text=True, check=False)
     assert done.returncode != 0 and message in done.stderr
     assert not (tmp_path / "site").exists()
+
+
+@pytest.mark.parametrize(("attack", "message"), [
+    ("echo evil >apt/pool/lvmd_9_amd64.deb", "last release: apt/pool/lvmd_9_amd64.deb."),
+    ("echo evil >apt/pool/lvmd_0_amd64.deb", "last release: apt/pool/lvmd_0_amd64.deb."),
+    ("ln -s $GNUPGHOME/pubring.kbx apt/pool/key.deb", "last release: apt/pool/key.deb."),
+    ("echo evil >apt/pool/a.deb; sha256sum apt/pool/* >SHA256SUMS", "has no valid signature"),
+    ("rm SHA256SUMS.asc", "has no valid signature"),
+    ("gpg --yes -u stranger -ab SHA256SUMS", "has no valid signature of the key")])
+def test_files_that_the_publisher_has_not_signed_are_refused(tmp_path: Path, attack: str, message: str) -> None:
+    (tmp_path / "apt/pool").mkdir(parents=True)
+    for name in ("lvmd.asc", "apt/pool/lvmd_0_amd64.deb"):
+        (tmp_path / name).touch()
+    with published.keyring("publisher", "stranger"):
+        repositories.checksums(tmp_path, "publisher")
+        subprocess.run(["bash", "-ec", attack], cwd=tmp_path, check=True)
+        done = subprocess.run([ROOT / "dev", "release", "--url", published.URL, "--key", "publisher",
+                               "--output", tmp_path], capture_output=True, text=True, check=False)
+    assert done.returncode != 0 and message in done.stderr
 
 
 def test_the_signed_checksums_cover_every_file(tmp_path: Path) -> None:

@@ -9,12 +9,15 @@ import shutil
 import subprocess
 import tempfile
 import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from tools.dev import package_command, record
 from tools.image import PROGRAMS
+from tools.package import repositories
 from tools.testbed import helm, packages, process
 from tools.testbed.paths import CACHE, ROOT
 from tools.testbed.progress import Progress
@@ -75,20 +78,29 @@ def shell(machine: Machine, script: str) -> str:
                        timeout=1800, check=True).output.strip()
 
 
+@contextmanager
+def keyring(*names: str) -> Iterator[None]:
+    """Gives this process and its children a new GnuPG home with a secret key for each name."""
+    packages.ensure("release")
+    with tempfile.TemporaryDirectory() as home, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("GNUPGHOME", home)
+        try:
+            for name in names:
+                subprocess.run(["gpg", "--batch", "--passphrase=", "--quick-generate-key", name, "rsa3072",
+                                "sign", "never"], check=True)
+            yield
+        finally:
+            subprocess.run(["gpgconf", "--kill", "gpg-agent"], check=False)
+
+
 def _release(place: Path) -> None:
     site = place / "lvmd"
     shutil.copytree(entry(_CACHE, "previous", _PREVIOUS_COMMIT, _build_previous), site)
-    packages.ensure("release")
-    with tempfile.TemporaryDirectory() as home:
-        env = process.environment() | {"GNUPGHOME": home}
-        try:
-            subprocess.run(["gpg", "--batch", "--passphrase=", "--quick-generate-key", "test", "rsa3072",
-                            "sign", "never"], env=env, check=True)
-            process.logged("making the release",
-                           [ROOT / "dev", "release", "--url", URL, "--key", "test", "--output", site],
-                           Progress(), log_name="release", env=env)
-        finally:
-            subprocess.run(["gpgconf", "--kill", "gpg-agent"], env=env, check=False)
+    with keyring("test"):
+        repositories.checksums(site, "test")
+        process.logged("making the release",
+                       [ROOT / "dev", "release", "--url", URL, "--key", "test", "--output", site],
+                       Progress(), log_name="release")
 
 
 def _build_previous(site: Path) -> None:

@@ -67,6 +67,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         site = Path(work, "site")
         for directory, pattern in _VERSIONED.items():
             _copy((output / directory).glob(pattern), output / directory, site / directory)
+        _check_kept_files(site, output, key)
         (site / "lvmd.asc").write_text(repositories.public_key(key))
         _add_documents(site, arguments.url, version, progress)
         _add_chart(site / "helm", Path(work, "lvmd"), arguments.registry)
@@ -91,8 +92,19 @@ def _check_output(output: Path) -> None:
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise DevError(f"--output {output}: {error.strerror}") from error
-    if any(not path.name.startswith(".") for path in output.iterdir()) and not (output / "lvmd.asc").exists():
+    # GitHub Pages keeps a custom domain in the file CNAME.
+    names = {path.name for path in output.iterdir() if not path.name.startswith(".")} - {"CNAME"}
+    if names and "lvmd.asc" not in names:
         raise DevError(f"--output {output} has files but no release: name a new or an empty directory")
+
+
+def _check_kept_files(site: Path, output: Path, key: str) -> None:
+    """They get new signatures. Without this check, write access to `output` would be worth the key."""
+    kept = set(repositories.checksum_lines(site))
+    if kept and (unsigned := kept - repositories.signed_checksum_lines(output, key)):
+        names = ", ".join(sorted(line.split(maxsplit=1)[1] for line in unsigned))
+        raise DevError(f"--output {output} has files that were added or changed after the last release: "
+                       f"{names}. Find out who wrote them, and then restore or remove them.")
 
 
 def _copy(files: Iterable[Path], source: Path, target: Path) -> None:

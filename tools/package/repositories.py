@@ -60,10 +60,26 @@ def dnf(directory: Path, url: str, key: str) -> None:
 
 
 def checksums(directory: Path, key: str) -> None:
-    (directory / "SHA256SUMS").write_text("".join(
-        f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.relative_to(directory)}\n"
-        for path in sorted(directory.rglob("*")) if path.is_file()))
+    (directory / "SHA256SUMS").write_text("".join(f"{line}\n" for line in checksum_lines(directory)))
     _sign(key, "--detach-sign", directory / "SHA256SUMS")
+
+
+def signed_checksum_lines(directory: Path, key: str) -> set[str]:
+    """The lines that `checksums` has written there. Raises DevError unless `key` has signed them."""
+    sums = directory / "SHA256SUMS"
+    try:
+        status = _run("gpg", "--batch", "--status-fd=1", "--verify", f"{sums}.asc", sums)
+    except DevError as error:
+        raise DevError(f"{sums} has no valid signature.\n{error}") from error
+    if f"\n[GNUPG:] VALIDSIG {key} " not in status:
+        raise DevError(f"{sums} has no valid signature of the key {key}.")
+    return set(sums.read_text().splitlines())
+
+
+def checksum_lines(directory: Path) -> list[str]:
+    """A line in the format of sha256sum for each file below `directory`."""
+    return [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.relative_to(directory)}"
+            for path in sorted(directory.rglob("*")) if path.is_file()]
 
 
 def _sign(key: str, *arguments: str | Path) -> str:
