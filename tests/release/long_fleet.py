@@ -88,6 +88,8 @@ def test_the_playbook_installs_and_then_upgrades_one_node_at_a_time(
     for node in nodes:
         assert shell(node, f"{_RUNNING}; {_FILE}").split() == ["lvmd", VERSION, "hello"]
         assert shell(node, "lvs --all --noheadings -o segtype lvmd/pool0_tdata") == "raid1"
+    # The role keeps a file that differs from the server's, as it would after an exchange of the key.
+    shell(first, "sed -i '1i # kept' /etc/apt/sources.list.d/lvmd.sources")
     assert play() == {"node-a": (0, 0), "node-b": (0, 0)}
 
 
