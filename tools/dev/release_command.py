@@ -99,7 +99,7 @@ def _check_output(output: Path) -> None:
 
 
 def _check_kept_files(site: Path, output: Path, key: str) -> None:
-    """They get new signatures. Without this check, write access to `output` would be worth the key."""
+    """Keeps someone who can write to `output` from having their files signed with the release."""
     kept = set(repositories.checksum_lines(site))
     if kept and (unsigned := kept - repositories.signed_checksum_lines(output, key)):
         names = ", ".join(sorted(line.split(maxsplit=1)[1] for line in unsigned))
