@@ -23,6 +23,9 @@ _log = logging.getLogger("mkdocs.hooks")
 
 def on_config(config: Any) -> None:
     config["nav"] = _with_directories_listed([*config["nav"], {"Changelog": _CHANGELOG.name}])
+    if url := os.environ.get("LVMD_URL"):
+        # The links of 404.html and of the sitemap cannot be relative.
+        config["site_url"] = f"{url}/manual/"
 
 
 def _with_directories_listed(entry: Any) -> Any:
@@ -38,6 +41,7 @@ def _with_directories_listed(entry: Any) -> Any:
 
 def on_files(files: Files, config: Any) -> None:
     """Makes a page man/NAME.md of each manual page, and one of the changelog."""
+    files.remove(files.get_file_from_path("meson.build"))
     files.append(File(_CHANGELOG.name, str(_CHANGELOG.parent), config["site_dir"],
                       config["use_directory_urls"]))
     for source in [file for file in files if file.src_uri.startswith("man/")]:
