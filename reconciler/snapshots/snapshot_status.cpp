@@ -217,7 +217,11 @@ SnapshotUpdate volume_removed_update() {
 }
 
 SnapshotUpdate blocked_update(const LogicalVolume& desired, const Error& error) {
-  SnapshotUpdate update{.condition = make_condition(blocked_condition(desired), kFalse,
+  const std::string_view type = blocked_condition(desired);
+  // csi-provisioner creates the PersistentVolume only after the volume, so each restore waits.
+  const bool is_normal = type == kRestoreReadyType && error.code == Code::kUnavailable &&
+                         error.reason == reconciler_reason::kNoPersistentVolume;
+  SnapshotUpdate update{.condition = make_condition(type, is_normal ? kUnknown : kFalse,
                                                     camel_case(reason_of(error)), describe(error))};
   const auto& snapshot = desired.status.snapshot;
   if (snapshot && is_written_by_lvmd(*snapshot) && snapshot->phase != SnapshotPhase::kSucceeded) {

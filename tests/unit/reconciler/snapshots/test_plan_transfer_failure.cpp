@@ -109,6 +109,22 @@ TEST_CASE("an unmet precondition of a transfer sets a condition, not status.code
   CHECK(status.snapshot->phase == volume.status.snapshot->phase);
 }
 
+TEST_CASE("a restore that waits for its PersistentVolume has not failed [R-ONLINE-3]",
+          "[reconciler][online]") {
+  const auto [name, condition, state] = GENERATE(table<std::string, std::string, std::string>(
+      {{"pvc-2", "Unknown", "Creating"}, {"", "False", "Failed"}}));
+  LogicalVolume volume = restored(SnapshotPhase::kPending);
+  volume.spec.name = name;
+  Observed observed{.snapshot = {.online = enabled()}};
+  observed.volume.source = snapshot_source(std::nullopt);
+  observed.snapshot.persistent_volume = LookedUp<PersistentVolume>{};
+  const Error error = step_of<UnmetTransferPrecondition>(plan(volume, observed)).error;
+  const VolumeStatus status = merge(volume, blocked_update(volume, error));
+  CHECK(condition_in(status, "RestoreReady").status == condition);
+  CHECK(condition_in(status, "RestoreReady").reason == "NoPersistentVolume");
+  CHECK(csi_change(volume, status, false, CsiUse{.is_enabled = true}).status->state == state);
+}
+
 TEST_CASE("a text is truncated between characters [R-RIGHT-9]", "[reconciler]") {
   CHECK(truncate_text("abcdef", 6) == "abcdef");
   CHECK(truncate_text("abcdefg", 6) == "abc...");
