@@ -36,6 +36,8 @@ from .samples import BenchError
 _MOST_CLAIMS = 15_000
 # With thousands of nodes, the scheduler needs many seconds for each pod.
 _NEW_CLAIMS, _NEW_CLAIMS_OF_LARGE_CLUSTER, _LARGE_CLUSTER = 100, 10, 1000
+# TopoLVM's controller needs about 110 KiB for each volume, so more could exhaust the host's memory.
+_MOST_VOLUMES_OF_PEER = 30_000
 _CLASSES = 2
 _CALLS = 20
 _IDLE_SECONDS = 30
@@ -88,6 +90,9 @@ def _measure(fixture: ClusterFixture, size: dict[str, Any]) -> Iterator[dict[str
                RECONCILER: usage(fixture.reconcilers[0])}
         with step("a restart of the API server"):
             yield {"mib_after_second_list": _list_again(fixture, driver)}
+    if size["volumes"] > _MOST_VOLUMES_OF_PEER:
+        fixture.progress(f"{PEER} is not measured with more than {_MOST_VOLUMES_OF_PEER} volumes")
+        return
     fixture.delete_capacities()
     with step("the control plane settles"):
         time.sleep(_IDLE_SECONDS)
