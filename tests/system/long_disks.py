@@ -321,6 +321,23 @@ def test_a_pool_is_damaged_while_a_leg_is_missing() -> None:
         assert host.checksum("data") == checksum
 
 
+def test_a_pool_that_has_filled_a_new_disk_is_repaired() -> None:
+    """The replacement of the disk removes LVM's spare metadata LV. [P-DISK-7, P-GROW-2]"""
+    with disk_host(options="--pool-size 64Mi") as host:
+        checksum = host.fill("data")
+        host.ctl("unmount data")
+        host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
+        host.ctl("create raw 64Mi --class thin")
+        host.shell("lvcreate -qy -an -Zn -n rest -l $(($(vgs --noheadings -o vg_free_count vg) - 3)) vg && "
+                   "dd if=/dev/urandom of=/dev/vg/raw bs=1M count=54 iflag=fullblock conv=fsync")
+        host.until("lvmd health 2>&1 | grep 'cannot grow'")
+        *_, disk, start = host.shell("dmsetup table vg-pool0_tmeta").split()
+        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && rm /run/lvmd/*.activated && dd if=/dev/urandom "
+                   f"count=8 of=/dev/block/{disk} seek={start} conv=fsync && systemctl start lvmd")
+        host.change(host.advice("lvmctl repair"))
+        assert host.checksum("data") == checksum
+
+
 def test_a_thick_snapshot_does_not_take_its_mirrored_origin_with_it() -> None:
     """[P-DISK-6]"""
     with disk_host(2, "--mirror --pool-size 0") as host:

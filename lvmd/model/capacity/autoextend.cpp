@@ -41,6 +41,18 @@ Bytes thick_under_erasure(const VolumeGroup& group) {
   return total;
 }
 
+// Returns the free space that the repair of a pool needs. It writes new metadata to LVM's spare LV,
+// which is missing or too small after the removal of a disk, for example.
+Bytes needed_for_repair(const VolumeGroup& group) {
+  Bytes largest;
+  Bytes spare;
+  for (const LogicalVolume& lv : group.logical_volumes) {
+    if (lv.name.ends_with("_tmeta")) largest = std::max(largest, lv.size);
+    if (lv.name.ends_with("_pmspare")) spare = lv.size;
+  }
+  return minus_floor_zero(largest, spare);
+}
+
 }  // namespace
 
 double metadata_threshold(const Autoextend& settings) {
@@ -89,12 +101,12 @@ PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& tar
   if (data_percent < settings.threshold_percent) return extension;
   const Bytes limit =
       settings.max_size.value == 0 ? group.size() : minus_floor_zero(settings.max_size, pool->size);
+  const Bytes reserve = std::max(settings.reserve, needed_for_repair(group));
   extension.data = affordable(group, *data, wanted_increase(*pool, settings, data_percent), limit,
-                              minus_floor_zero(group.free(), settings.reserve));
+                              minus_floor_zero(group.free(), reserve));
   if (extension.data.value != 0) return extension;
   const bool is_at_maximum = limit.value < group.extent_size.value * layout_of(*data).stripes;
-  if (!is_at_maximum && erasing.value != 0 &&
-      group.free().value + erasing.value > settings.reserve.value) {
+  if (!is_at_maximum && erasing.value != 0 && group.free().value + erasing.value > reserve.value) {
     extension.awaits_erasure = true;
     return extension;
   }

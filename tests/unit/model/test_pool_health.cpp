@@ -86,8 +86,10 @@ TEST_CASE("the most severe state of the pool's status counts", "[model]") {
 
 namespace {
 
-// A pool with 100 extents of data and 4 of metadata, in a group with `free` extents.
-VolumeGroup group_with_usage(double data, double metadata, std::uint64_t free) {
+// A pool with 100 extents of data and 4 of metadata, in a group with `free` extents and a spare
+// metadata LV of `spare` extents.
+VolumeGroup group_with_usage(double data, double metadata, std::uint64_t free,
+                             std::uint64_t spare = 4) {
   VolumeGroup group =
       group_with(PoolCondition{}, PoolUsage{.data_percent = data, .metadata_percent = metadata});
   group.physical_volumes.push_back(
@@ -97,6 +99,9 @@ VolumeGroup group_with_usage(double data, double metadata, std::uint64_t free) {
                                      .role = LvRole::kInternal,
                                      .segment_type = "linear",
                                      .size = {(is_data ? 100U : 4U) * kExtent.value}});
+  if (spare != 0)
+    group.logical_volumes.push_back(
+        {.name = "spare_pmspare", .role = LvRole::kInternal, .size = {spare * kExtent.value}});
   return group;
 }
 
@@ -143,6 +148,18 @@ TEST_CASE("a pool grows by a step, up to its maximum and the reserve [P-GROW-1, 
     catalog.device_classes[0].thin_pool->autoextend = row.settings;
     CHECK(count_blocked_pools(group, catalog) == (row.remedy.empty() ? 0U : 1U));
   }
+}
+
+TEST_CASE("the data of a pool leaves the space that a repair needs [P-GROW-2]", "[model]") {
+  CHECK(extension_with(group_with_usage(90, 5, 10)).data.value == 10U);
+  CHECK(extension_with(group_with_usage(90, 5, 10, 3)).data.value == 9U);
+  CHECK(extension_with(group_with_usage(90, 5, 4, 0)).obstacle.contains("add a disk"));
+  VolumeGroup group = group_with_usage(90, 5, 10, 0);
+  CHECK(extension_with(group).data.value == 6U);
+  CHECK(extension_with(group, {.reserve = {5 * kExtent.value}}).data.value == 5U);
+  group.logical_volumes.push_back(
+      {.name = "second_tmeta", .role = LvRole::kInternal, .size = {8 * kExtent.value}});
+  CHECK(extension_with(group).data.value == 2U);
 }
 
 TEST_CASE("the metadata of a pool doubles first, and may take the reserve [P-GROW-1, P-GROW-2]",
