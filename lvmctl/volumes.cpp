@@ -5,6 +5,7 @@
 #include <sys/sysmacros.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <thread>
 #include <utility>
@@ -252,8 +253,10 @@ Status revert_volume(const Options& options) {
 
   auto request = make_volume_request<v1::RevertVolumeRequest>(volume.key());
   request.set_snapshot(snapshot.name());
-  request.set_request_time(google::protobuf::util::TimeUtil::ToString(
-      google::protobuf::util::TimeUtil::GetCurrentTime()));
+  // The time identifies the request, and TimeUtil::GetCurrentTime() has only whole seconds.
+  using google::protobuf::util::TimeUtil;
+  const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
+  request.set_request_time(TimeUtil::ToString(TimeUtil::NanosecondsToTimestamp(now.count())));
   const auto call = [&] {
     return daemon.call<v1::VolumeService>(&v1::VolumeService::Stub::RevertVolume, request);
   };

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import uuid
 from collections.abc import Iterator
 
@@ -111,6 +112,13 @@ def test_only_its_own_snapshots(host: DiskHost) -> None:
         host.refuses(f"revert own {other} --yes", FAILED, "not a read-only snapshot of volume own")
     host.refuses("revert thick of-clone --yes", FAILED, "is thick")
     assert mark(host, "own") == "mine"
+
+
+def test_lvmctl_distinguishes_requests_of_the_same_second(host: DiskHost) -> None:
+    """[P-REVERT-2] Otherwise lvmd takes the second revert for a repetition, and changes nothing."""
+    host.shell("set -e; lvmctl create twice 4Mi -c thin; lvmctl snapshot twice twice-1")
+    host.ctl("revert twice twice-1 --yes")
+    assert re.search(r"lvmd\.v1:revert=[^,]*\.\d+Z", host.shell("lvs -o lv_tags vg/twice"))
 
 
 def test_a_request_is_attempted_once_and_only_in_time(host: DiskHost) -> None:
