@@ -176,7 +176,8 @@ def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
     """One volume is throttled, and a service writes the other one while it stops. The cases with
     a reboot come last, because it resets the settings of the host. [P-GROW-5]"""
     host.reconfigure(CLASSES.replace("limited.slice", "kubepods.slice"))
-    host.shell(f"systemctl enable -q lvmd.service; echo 30 >{NO_SPACE_TIMEOUT}")
+    host.shell(f"systemctl enable -q lvmd.service; echo 30 >{NO_SPACE_TIMEOUT}; "
+               "mkdir -p /var/log/journal; journalctl --flush")
     path = host.volume("a", "512Mi", "growing", "ext4")
     device = host.volume("b", "256Mi", "growing")
     host.shell(f"fallocate -l 100M {path}; sync")
@@ -186,7 +187,7 @@ def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
                f"systemd-run -q --wait --slice=kubepods python3 /root/scatter.py write {path} 1500")
     host.shell("systemd-run -q -p 'ExecStop=/bin/sleep 20' "
                f"-p 'ExecStop=/usr/bin/python3 /root/scatter.py write {device} 2500' sleep infinity")
-    host.machine.reboot()
+    host.reboot_cleanly()
     host.await_health()
     host.ctl("limit a --write-bytes-per-second unlimited")
     assert (host.missing(host.open("a", "ext4"), 1500), host.missing(device, 2500)) == (0, 0)
@@ -200,7 +201,7 @@ def test_a_permanent_mount_keeps_its_journal_over_a_reboot_in_a_full_pool(host: 
     host.shell(f"sed -i '$c/dev/vg/a /srv/a {entry},x-systemd.device-timeout=600' /etc/fstab; "
                "sync /etc /etc/fstab; "
                "echo options dm_thin_pool no_space_timeout=2 >/etc/modprobe.d/thin.conf; umount /dev/vg/a")
-    host.machine.reboot()
+    host.reboot_cleanly()
     host.until("systemctl is-failed /srv/a")
     relieve(host)
     host.shell("systemctl start /srv/a && grep kept /srv/a/file200/data && umount /srv/a")

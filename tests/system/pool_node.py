@@ -102,6 +102,15 @@ class PoolHost(AttributesHost):
         self.until("! systemctl is-active writer")
         self.shell("test -e /run/case/stopped || { journalctl -u writer; exit 1; }")
 
+    def reboot_cleanly(self) -> None:
+        """A kernel that panics restarts too, and the cached data that it loses is not lvmd's."""
+        earlier = len(self.machine.console())
+        self.machine.reboot()
+        console = self.machine.console()[earlier:]
+        # pytest shows this only after a failure.
+        print(self.run("journalctl -b -1 -n 300 -o short-monotonic --no-hostname")[1])
+        assert "reboot: Restarting system" in console, f"the shutdown did not complete:\n{console}"
+
     def blocked_io(self) -> str:
         """Describes the processes and devices that wait for IO."""
         return self.run("for task in $(grep -l '^State:.D' /proc/[0-9]*/status); do "
