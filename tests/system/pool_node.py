@@ -103,7 +103,7 @@ class PoolHost(AttributesHost):
         self.shell("test -e /run/case/stopped || { journalctl -u writer; exit 1; }")
 
     def reboot_cleanly(self) -> None:
-        """A kernel that panics restarts too, and the cached data that it loses is not lvmd's."""
+        """Fails unless the shutdown completes, because the VM also restarts after a kernel panic."""
         earlier = len(self.machine.console())
         self.machine.reboot()
         console = self.machine.console()[earlier:]
