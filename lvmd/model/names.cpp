@@ -42,7 +42,8 @@ std::optional<VolumeName> parse_mapping_name(std::string_view name) {
 }
 
 bool is_lv_or_mapping(std::string_view dm_uuid, std::string_view dm_name) {
-  return dm_uuid.starts_with("LVM-") || parse_mapping_name(dm_name).has_value();
+  return dm_uuid.starts_with("LVM-") || dm_name.starts_with(kReservedChunkPrefix) ||
+         parse_mapping_name(dm_name).has_value();
 }
 
 std::string dm_device_uuid(std::string_view vg_id, std::string_view lv_id) {

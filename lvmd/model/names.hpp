@@ -34,7 +34,11 @@ struct VolumeName {
 // The inverse of mapping_name(). Returns nullopt for any other name.
 [[nodiscard]] std::optional<VolumeName> parse_mapping_name(std::string_view name);
 
-// True if the device-mapper device is an LV of any group, or the mapping of an encrypted volume.
+// The name of a temporary device through which lvmd reserves a chunk of a pool begins with this.
+inline constexpr std::string_view kReservedChunkPrefix = "lvmd-reserved-chunk-";
+
+// True if the device-mapper device is an LV of any group, the mapping of an encrypted volume, or a
+// reserved chunk.
 // The search for PVs does not read these: they hold a tenant's data, and a read can wait for the
 // tenant's writes. Both arguments are empty for a device that is not of the device-mapper.
 [[nodiscard]] bool is_lv_or_mapping(std::string_view dm_uuid, std::string_view dm_name);

@@ -1,6 +1,7 @@
 // lvmd-observer: reads one volume group and sends its changes to the server. Started by lvmd.
 #include <unistd.h>
 
+#include "lvmd/ipc/convert.hpp"
 #include "lvmd/ipc/program.hpp"
 #include "lvmd/ipc/version.hpp"
 #include "lvmd/volumes/observer/observer_loop.hpp"
@@ -16,9 +17,11 @@ Status serve() {
   if (!message.has_observer() || fds.size() != 1)
     return fail(Code::kInternal, "the first control message is not an observer setup");
   ipc::require_version(message.observer().version());
+  ASSIGN_OR_RETURN(auto catalog, ipc::from_proto(message.observer().catalog()));
   ASSIGN_OR_RETURN(auto uevents, devmapper::UeventListener::open());
   ASSIGN_OR_RETURN(auto pv_watch, devmapper::PvWatch::open());
-  ObserverLoop loop{message.observer(), std::move(control), ipc::Channel{std::move(fds[0])},
+  ObserverLoop loop{message.observer(), std::move(catalog),
+                    std::move(control), ipc::Channel{std::move(fds[0])},
                     std::move(uevents), std::move(pv_watch)};
   return loop.run();
 }

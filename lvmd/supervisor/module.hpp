@@ -21,7 +21,8 @@ namespace lvmd::supervisor {
 
 using Clock = std::chrono::steady_clock;
 
-// A long-running child process that has a channel to lvmd-server [P-RUN-6].
+// A long-running child process that has a channel to lvmd-server [P-RUN-6]. It must acknowledge
+// each configuration update.
 struct ServiceProcess {
   // A unique name for the log and for metrics, such as "lvmd-worker vg0".
   std::string name;
@@ -35,8 +36,6 @@ struct ServiceProcess {
   std::function<internal::ControlFrame()> setup;
   // The frame that passes the other end of that channel to the server.
   internal::ControlFrame attached{};
-  // Whether the process receives configuration updates, each of which it must acknowledge.
-  bool accepts_reloads = false;
   // If not empty, a shutdown waits for the process and never kills it, because it may be running an
   // LVM command. `systemctl status` shows this text, such as "vg0", during the wait.
   std::string shutdown_label{};

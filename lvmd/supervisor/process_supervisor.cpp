@@ -298,7 +298,7 @@ void ProcessSupervisor::reconfigure(const internal::ClassCatalog& catalog,
   *server_spec_.setup.mutable_catalog() = catalog;
   update_slots();
   for (auto& [name, slot] : slots_)
-    if (slot.process && slot.process->accepts_reloads) send_configuration(slot);
+    if (slot.process) send_configuration(slot);
   send_configuration(server_);
 }
 

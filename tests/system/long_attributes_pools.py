@@ -20,6 +20,21 @@ with open("/dev/mapper/control", "wb") as control:
         message = struct.pack("Q704s", 0, f"create_thin {number}".encode())
         fcntl.ioctl(control, 0xC138FD0E, header + message)  # DM_TARGET_MSG
 END"""
+# Suspends and resumes the pool as lvextend does, until the kernel loses a write in its race. Each
+# resumption submits the queued writes again, so they meet the next suspension.
+_PROVOKE_RACE = """python3 - <<'END'
+import fcntl, struct, time
+with open("/dev/mapper/control", "wb") as control:
+    for attempt in range(300):
+        begin = time.monotonic()
+        for flags in (0xC02, 0):  # suspend without a flush, and resume
+            request = struct.pack("5I2iI16x264s", 4, 0, 0, 312, 312, 0, 0, flags, b"vg-growing-tpool")
+            fcntl.ioctl(control, 0xC138FD06, request)  # DM_DEV_SUSPEND
+        if time.monotonic() - begin > 3:
+            break
+        time.sleep(attempt % 10 / 200)
+print(attempt, time.monotonic() - begin)
+END"""
 
 
 @pytest.mark.parametrize("fs_type, options", [("ext4", ""), ("xfs", "--encrypted"), ("btrfs", "")])
@@ -170,6 +185,22 @@ def test_metadata_grows_or_is_reported_before_lvm_refuses_volumes(host: PoolHost
     host.until("lvmctl status | grep 'lvextend --poolmetadatasize +64M vg/fixed'")
     host.shell("lvextend -q --poolmetadatasize +64M vg/fixed")
     host.ctl("snapshot in-fixed t")
+
+
+def test_a_suspension_that_waits_for_a_queued_write_ends(host: PoolHost) -> None:
+    """The case holds LVM's lock, as the blocked lvextend does. [P-GROW-6]"""
+    device = host.volume("a", "512Mi", "growing")
+    host.await_reserved_chunks()
+    host.shell(f"echo 30 >{NO_SPACE_TIMEOUT}; systemd-run -q --unit=lock flock /run/lock/lvm/V_vg sleep infinity")
+    host.scatter(device, 4000)
+    host.shell(f"systemd-run -q --unit=writer sync {device}")
+    host.until("dmsetup status --noflush vg-growing-tpool | grep out_of_data_space")
+    print(host.shell(_PROVOKE_RACE))
+    host.until("journalctl -u lvmd -n 20 | grep 'has freed a reserved chunk'")
+    host.shell("systemctl stop lock")
+    host.until("! systemctl is-active writer")
+    assert host.missing(device, 4000) == 0
+    host.await_reserved_chunks()
 
 
 def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:

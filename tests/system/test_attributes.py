@@ -53,9 +53,10 @@ def test_the_kernel_has_the_io_limit(shared: PoolHost, file: str) -> None:
 
 def test_the_pool_grows_for_a_snapshot_under_a_writer(shared: PoolHost, file: str) -> None:
     """At its limit, the volume would need hours for the flush, which does not fit into the pool.
-    [P-SNAP-11, P-SNAP-13, P-CRYPT-5, P-IO-3, P-GROW-1]"""
+    [P-SNAP-11, P-SNAP-13, P-CRYPT-5, P-IO-3, P-GROW-1, P-GROW-6]"""
     # The kernel's timeout would measure the host. If the pool does not grow, the call never ends.
     shared.shell(f"echo 0 >{NO_SPACE_TIMEOUT}; fallocate -l 80M {file}")
+    shared.await_reserved_chunks()
     shared.start_writer(file, 1200)
     answer = shared.snapshot("a", "s", "growing")
     assert answer.ok, f"{answer}\n{shared.blocked_io()}"

@@ -1,6 +1,7 @@
 #include "lvmd/lvm/devmapper/dm_control.hpp"
 
 #include <fcntl.h>
+#include <libdevmapper.h>
 #include <linux/dm-ioctl.h>
 #include <sys/ioctl.h>
 
@@ -86,6 +87,24 @@ std::vector<std::uint64_t> targets_of(std::string_view bytes) {
 std::string first_target_of(std::string_view bytes) {
   const std::string_view rest = bytes.substr(std::min(bytes.size(), sizeof(dm_target_spec)));
   return std::string{rest.substr(0, rest.find('\0'))};
+}
+
+// Loads a table of one target.
+Status load(const UniqueFd& control, std::uint64_t number, model::Bytes size, std::string_view type,
+            std::string_view parameters, bool read_only) {
+  struct Table {
+    dm_ioctl request;
+    dm_target_spec target;
+    std::array<char, 64> parameters;
+  } table{};
+  table.request = header(sizeof table, number);
+  table.request.flags = read_only ? DM_READONLY_FLAG : 0;
+  table.request.target_count = 1;
+  table.target.length = size.value / model::kSectorSize;
+  type.copy(&table.target.target_type[0], sizeof table.target.target_type - 1);
+  parameters.copy(table.parameters.data(), table.parameters.size() - 1);
+  if (::ioctl(control.get(), DM_TABLE_LOAD, &table) != 0) return fail_errno(errno, "load a table");
+  return {};
 }
 
 }  // namespace
@@ -195,17 +214,7 @@ Status DmControl::pause(std::uint64_t number) const {
 }
 
 Status DmControl::disconnect(std::uint64_t number, model::Bytes size, bool read_only) const {
-  struct Table {
-    dm_ioctl request;
-    dm_target_spec target;
-    std::array<char, 8> parameters;
-  } table{};
-  table.request = header(sizeof table, number);
-  table.request.flags = read_only ? DM_READONLY_FLAG : 0;
-  table.request.target_count = 1;
-  table.target.length = size.value / model::kSectorSize;
-  std::ranges::copy("error", &table.target.target_type[0]);
-  if (::ioctl(fd_.get(), DM_TABLE_LOAD, &table) != 0) return fail_errno(errno, "load a table");
+  RETURN_IF_ERROR(load(fd_, number, size, "error", "", read_only));
   RETURN_IF_ERROR(pause(number));
   return resume(number);
 }
@@ -233,6 +242,34 @@ Status DmControl::resize(std::uint64_t number, model::Bytes size, bool read_only
   ::explicit_bzero(&table, sizeof table);
   RETURN_IF_ERROR(loaded);
   return call(DM_DEV_SUSPEND, DM_SKIP_LOCKFS_FLAG);
+}
+
+Result<UniqueFd> DmControl::open_temporary_thin(const std::string& name, std::uint64_t pool,
+                                                std::uint64_t thin_id, model::Bytes size) const {
+  ASSIGN_OR_RETURN(auto created, header_for(name));
+  name.copy(&created.name[0], sizeof created.name - 1);
+  if (::ioctl(fd_.get(), DM_DEV_CREATE, &created) != 0) return fail_errno(errno, "create " + name);
+  const auto call = [&](unsigned long command, std::uint32_t flags) {
+    dm_ioctl request = header(sizeof(dm_ioctl), created.dev);
+    request.flags = flags;
+    request.event_nr = (DM_UDEV_DISABLE_DM_RULES_FLAG | DM_UDEV_DISABLE_SUBSYSTEM_RULES_FLAG |
+                        DM_UDEV_DISABLE_DISK_RULES_FLAG | DM_UDEV_DISABLE_OTHER_RULES_FLAG |
+                        DM_UDEV_PRIMARY_SOURCE_FLAG)
+                       << DM_UDEV_FLAGS_SHIFT;
+    return ::ioctl(fd_.get(), command, &request) == 0;
+  };
+  const auto activate = [&]() -> Result<UniqueFd> {
+    const std::string table = fmt::format("{}:{} {}", major_of(pool), minor_of(pool), thin_id);
+    RETURN_IF_ERROR(load(fd_, created.dev, size, "thin", table, false));
+    if (!call(DM_DEV_SUSPEND, 0)) return fail_errno(errno, "resume " + name);
+    const std::string path = fmt::format("/dev/dm-{}", minor_of(created.dev));
+    UniqueFd device{::open(path.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC)};
+    if (!device) return fail_errno(errno, path);
+    return device;
+  };
+  auto device = activate();
+  if (!call(DM_DEV_REMOVE, DM_DEFERRED_REMOVE)) return fail_errno(errno, "remove " + name);
+  return device;
 }
 
 Result<bool> DmControl::remove(std::string_view uuid) const {

@@ -77,6 +77,12 @@ class DmControl {
   // suspended device, and leaves no copy of the table in memory. Can block on underlying devices.
   [[nodiscard]] Status resize(std::uint64_t number, model::Bytes size, bool read_only) const;
 
+  // Activates a thin device of a pool with `name` as its name and UUID, and opens it for direct
+  // writes. The kernel removes the device when it is closed. udev does not read it.
+  [[nodiscard]] Result<UniqueFd> open_temporary_thin(const std::string& name, std::uint64_t pool,
+                                                     std::uint64_t thin_id,
+                                                     model::Bytes size) const;
+
   // Removes the device. Returns false if it is open, and true if it is removed or does not exist.
   // The remove event has no LVM cookie, so udev's rules start no process for it.
   [[nodiscard]] Result<bool> remove(std::string_view uuid) const;

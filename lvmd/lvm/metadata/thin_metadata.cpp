@@ -130,8 +130,8 @@ class ThinTrees {
     std::vector<std::uint64_t> values;
     auto next = pool_.thin_ids.begin();
     const bool is_intact = walk(root, value_bytes, [&](std::uint64_t id, std::uint64_t value) {
+      if (next == pool_.thin_ids.end()) return id >= kFirstReservedThinId && id <= kLastThinId;
       values.push_back(value);
-      if (next == pool_.thin_ids.end()) return false;
       return *next++ == id;
     });
     if (!is_intact || next != pool_.thin_ids.end()) values.clear();

@@ -15,6 +15,11 @@
 
 namespace lvmd::metadata {
 
+// The ids of the thin devices that hold a pool's reserved chunks [P-GROW-6]. LVM does not know
+// them.
+inline constexpr std::uint64_t kLastThinId = (1U << 24U) - 1;
+inline constexpr std::uint64_t kFirstReservedThinId = kLastThinId - 7;
+
 // What LVM's own metadata says about the pool.
 struct ThinPoolFacts {
   std::uint64_t transaction_id = 0;
@@ -26,7 +31,7 @@ struct ThinPoolFacts {
 // Reads the metadata device `fd`, and writes the input of thin_restore(8). Of the intact commits
 // that have exactly the pool's volumes, it takes the one with the most chunks that were written
 // since the last snapshot. That is the last commit, unless chunks were discarded. Returns NotFound
-// if there is none.
+// if there is none. Omits reserved chunks.
 [[nodiscard]] Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml);
 
 // Calls `visit` with the offset and the length in bytes of each chunk of a thin volume, in

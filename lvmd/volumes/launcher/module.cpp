@@ -96,7 +96,7 @@ class SupervisorModule final : public supervisor::Module {
 
   void reconfigure(const config::Config& config) override {
     volume_groups_ = config.volume_groups();
-    *worker_.mutable_catalog() = ipc::to_proto(config.catalog);
+    *observer_.mutable_catalog() = *worker_.mutable_catalog() = ipc::to_proto(config.catalog);
   }
 
   std::vector<ServiceProcess> processes() const override {
@@ -148,7 +148,6 @@ class SupervisorModule final : public supervisor::Module {
                                  frame.mutable_worker()->set_volume_group(volume_group);
                                  return frame;
                                },
-                           .accepts_reloads = true,
                            .shutdown_label = volume_group};
     process.attached.mutable_worker_attached()->set_volume_group(volume_group);
     return process;

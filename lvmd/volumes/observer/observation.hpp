@@ -142,6 +142,10 @@ class Observation {
   // Like MonitoringSchedule::set_result(). Logs an error, and schedules a read after a change.
   void set_unmonitored(const Result<std::vector<std::string>>& pools, Clock::time_point now);
 
+  // Returns the last state, or null if the VG could not be read. Valid until the next read().
+  [[nodiscard]] const model::VolumeGroup* group() const {
+    return last_ && *last_ ? &**last_ : nullptr;
+  }
   // Returns the VG's UUID, or an empty string if it is unknown.
   [[nodiscard]] std::string id() const;
 

@@ -18,6 +18,7 @@
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/lvm/metadata/device_scan.hpp"
 #include "lvmd/lvm/state/pool_monitoring.hpp"
+#include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::volumes::observer {
@@ -82,10 +83,11 @@ class ObserverLoop::StepGuard {
   bool is_slow_ = false;
 };
 
-ObserverLoop::ObserverLoop(const internal::ObserverSetup& setup, ipc::Channel control,
-                           ipc::Channel server, devmapper::UeventListener uevents,
-                           devmapper::PvWatch pv_watch)
-    : control_(std::move(control)),
+ObserverLoop::ObserverLoop(const internal::ObserverSetup& setup, model::ClassCatalog catalog,
+                           ipc::Channel control, ipc::Channel server,
+                           devmapper::UeventListener uevents, devmapper::PvWatch pv_watch)
+    : catalog_(std::move(catalog)),
+      control_(std::move(control)),
       server_(std::move(server)),
       uevents_(std::move(uevents)),
       pv_watch_(std::move(pv_watch)),
@@ -129,13 +131,18 @@ void ObserverLoop::on_control() {
     return;
   }
   const auto& message = (*frame)->message;
-  if (!message.has_ping()) {
+  internal::ChildEvent event;
+  if (message.has_ping()) {
+    event.mutable_alive()->set_number(message.ping().number());
+  } else if (auto catalog = ipc::from_proto(message.configuration().catalog());
+             message.has_configuration() && catalog) {
+    catalog_ = std::move(*catalog);
+    event.mutable_configured()->set_generation(message.configuration().generation());
+  } else {
     log::warning(fmt::format("ignored an unexpected message of type {} from the supervisor",
                              static_cast<int>(message.frame_case())));
     return;
   }
-  internal::ChildEvent event;
-  event.mutable_alive()->set_number(message.ping().number());
   send_to_supervisor(event);
 }
 
@@ -234,6 +241,7 @@ void ObserverLoop::work() {
           fmt::format("read the status of thin pools and RAID volumes of {}", observation_.name()),
           kDiskLimit};
       observation_.check_status(pools, redundancy, now);
+      check_reserved_chunks(now);
     }
   }
   if (observation_.due() && *observation_.due() <= now) {
@@ -300,6 +308,15 @@ void ObserverLoop::probe() {
   if (unreadable == unreadable_) return;
   unreadable_ = std::move(unreadable);
   observation_.mark_changed(Clock::now());
+}
+
+void ObserverLoop::check_reserved_chunks(Clock::time_point now) {
+  const model::VolumeGroup* const group = observation_.group();
+  if (group == nullptr) return;
+  for (const model::ThinPoolTarget* target : model::autoextended_pools(catalog_, group->name))
+    if (const model::LogicalVolume* const pool = group->find(target->name))
+      if (const auto state = device_mapper_.thin_pool(group->id, pool->id))
+        reserved_chunks_.check(*group, *target, *state, now);
 }
 
 void ObserverLoop::push(model::VgState state) {

@@ -1,7 +1,8 @@
 // The main loop of lvmd-observer, the process that monitors one volume group (VG) and sends its
 // state to lvmd-server. The loop reads the VG after a write to a PV (inotify) or a device-mapper
 // uevent. Some changes cause no event, so every 5 s it also reads the start of each PV (P-STATE-8)
-// and polls the status of thin pools, RAID volumes and mirrors.
+// and polls the status of thin pools, RAID volumes and mirrors. The only thing that it changes
+// is the reserved chunks of pools.
 //
 // Before each step that waits for a disk or for LVM, the loop reports the step to the server. The
 // server can then name the step if the observer hangs.
@@ -26,13 +27,15 @@
 #include "lvmd/volumes/observer/disk_sizes.hpp"
 #include "lvmd/volumes/observer/group_search.hpp"
 #include "lvmd/volumes/observer/observation.hpp"
+#include "lvmd/volumes/observer/reserved_chunks.hpp"
 
 namespace lvmd::volumes::observer {
 
 class ObserverLoop {
  public:
-  ObserverLoop(const internal::ObserverSetup& setup, ipc::Channel control, ipc::Channel server,
-               devmapper::UeventListener uevents, devmapper::PvWatch pv_watch);
+  ObserverLoop(const internal::ObserverSetup& setup, model::ClassCatalog catalog,
+               ipc::Channel control, ipc::Channel server, devmapper::UeventListener uevents,
+               devmapper::PvWatch pv_watch);
 
   // Runs until the supervisor or the server closes its channel. Returns an error if the first
   // message cannot be sent or poll(2) fails. Call it only once.
@@ -54,6 +57,7 @@ class ObserverLoop {
   void query_monitoring();
   // Reads the first 4 KiB of each PV.
   void probe();
+  void check_reserved_chunks(Clock::time_point now);
   void push(model::VgState state);
   void watch_candidates(std::span<const devmapper::BlockEvent> events);
   void watch_devices();
@@ -64,6 +68,7 @@ class ObserverLoop {
   void send_to_server(const internal::ObserverEvent& event);
   void send_to_supervisor(const internal::ChildEvent& event);
 
+  model::ClassCatalog catalog_;
   ipc::Channel control_;
   ipc::Channel server_;
   ipc::StateWriter states_;
@@ -78,6 +83,7 @@ class ObserverLoop {
   std::set<std::string> candidates_;
   DiskSizes disk_sizes_;
   devmapper::DeviceMapper device_mapper_;
+  ReservedChunks reserved_chunks_;
   Clock::time_point last_check_;
   // PVs that the last probe() could not read.
   std::vector<std::string> unreadable_;

@@ -28,6 +28,11 @@ class ThinImage {
     node(2, 24, {{volume, chunks}});
   }
 
+  void commit_with_reserved_chunk(std::uint64_t root, std::uint64_t chunks) {
+    node(2, 8, {{7, root}, {metadata::kFirstReservedThinId, mappings({{0, 99}})}});
+    node(2, 24, {{7, chunks}, {metadata::kFirstReservedThinId, 1}});
+  }
+
   void damage(std::uint64_t block) { bytes_.at((block * 4096) + 4000) = 1; }
 
   [[nodiscard]] Result<std::string> recover() const {
@@ -78,6 +83,15 @@ TEST_CASE("thin metadata: the newest intact commit is recovered", "[metadata][P-
   CHECK(image.recover().value().contains(R"(origin_begin="1" data_begin="50" length="1")"));
   image.damage(rewritten);
   CHECK(image.recover().value().contains(R"(origin_begin="0" data_begin="10" length="3")"));
+}
+
+TEST_CASE("thin metadata: reserved chunks do not hide a commit", "[metadata][P-GROW-6]") {
+  ThinImage image;
+  image.commit(image.mappings({{0, 10}}), 1);
+  image.commit_with_reserved_chunk(image.mappings({{0, 10}, {1, 11}}), 2);
+  const std::string xml = image.recover().value();
+  CHECK(xml.contains(R"(origin_begin="0" data_begin="10" length="2")"));
+  CHECK_FALSE(xml.contains(R"(data_begin="99")"));
 }
 
 TEST_CASE("thin metadata: an impossible commit is not recovered", "[metadata][P-DISK-7]") {

@@ -1,0 +1,127 @@
+#include "lvmd/volumes/observer/reserved_chunks.hpp"
+
+#include <fcntl.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <utility>
+
+#include "lib/base/log.hpp"
+#include "lvmd/lvm/devmapper/dm_control.hpp"
+#include "lvmd/lvm/metadata/thin_metadata.hpp"
+#include "lvmd/model/capacity/autoextend.hpp"
+#include "lvmd/model/names.hpp"
+
+namespace lvmd::volumes::observer {
+namespace {
+
+using metadata::kFirstReservedThinId;
+using metadata::kLastThinId;
+
+// Longer than an extension takes, and well below the kernel's default timeout of a minute.
+constexpr std::chrono::seconds kLongestExtension{9};
+
+// Opens the metadata device of a pool, which is the first parameter of its table.
+Result<UniqueFd> open_metadata(devmapper::DmControl& control, dev_t pool) {
+  ASSIGN_OR_RETURN(const auto table, control.table(pool));
+  const std::string number = table.substr(0, table.find(' '));
+  const std::string path = "/dev/dm-" + number.substr(number.find(':') + 1);
+  UniqueFd fd{::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC)};
+  if (!fd) return fail_errno(errno, path);
+  return fd;
+}
+
+bool has_chunk(const UniqueFd& metadata, std::uint64_t thin_id) {
+  bool found = false;
+  const auto visit = [&found](std::uint64_t, std::uint64_t) { return found = true; };
+  return metadata::visit_thin_chunks(metadata.get(), thin_id, visit) && found;
+}
+
+Status reserve_chunk(const devmapper::DmControl& control, dev_t pool, const std::string& pool_id,
+                     std::uint64_t thin_id) {
+  alignas(4096) static constexpr std::array<char, 4096> kZeroes{};
+  const std::string name = fmt::format("{}{}-{}", model::kReservedChunkPrefix, pool_id, thin_id);
+  // The device or the thin id can remain from a crash. Other failures also fail the activation.
+  static_cast<void>(control.remove(name));
+  static_cast<void>(control.send_message(pool, fmt::format("create_thin {}", thin_id)));
+  ASSIGN_OR_RETURN(const auto device,
+                   control.open_temporary_thin(name, pool, thin_id, {kZeroes.size()}));
+  if (::write(device.get(), kZeroes.data(), kZeroes.size()) < 0 || ::fdatasync(device.get()) != 0)
+    return fail_errno(errno, "write a chunk");
+  return {};
+}
+
+Status reserve_chunks(dev_t pool, const std::string& pool_id) {
+  ASSIGN_OR_RETURN(auto control, devmapper::DmControl::open());
+  ASSIGN_OR_RETURN(const auto metadata, open_metadata(control, pool));
+  for (std::uint64_t id = kFirstReservedThinId; id <= kLastThinId; ++id)
+    if (!has_chunk(metadata, id)) RETURN_IF_ERROR(reserve_chunk(control, pool, pool_id, id));
+  return {};
+}
+
+// Returns false if no chunk is left.
+Result<bool> free_chunk(dev_t pool) {
+  ASSIGN_OR_RETURN(auto control, devmapper::DmControl::open());
+  ASSIGN_OR_RETURN(const auto metadata, open_metadata(control, pool));
+  for (std::uint64_t id = kFirstReservedThinId; id <= kLastThinId; ++id) {
+    if (!has_chunk(metadata, id)) continue;
+    RETURN_IF_ERROR(control.send_message(pool, fmt::format("delete {}", id)));
+    return true;
+  }
+  return false;
+}
+
+bool can_have_reserve(const model::LogicalVolume& pool, const model::ThinPoolState& state) {
+  // LVM counts its ids up from 1, and a transaction adds one or two of them.
+  return state.usage && !state.read_only && !state.needs_check && !state.device.suspended &&
+         pool.disk_access < model::DiskAccess::kStale &&
+         state.transaction_id < kFirstReservedThinId / 2;
+}
+
+}  // namespace
+
+void ReservedChunks::check(const model::VolumeGroup& group, const model::ThinPoolTarget& target,
+                           const std::optional<model::ThinPoolState>& state,
+                           Clock::time_point now) {
+  Pool& pool = pools_[target.name];
+  const auto warn = [&](const std::string& problem) {
+    log::warning(fmt::format("thin pool {}/{} {}", group.name, target.name, problem),
+                 {{log::kVg, group.name}, {log::kLv, target.name}});
+  };
+  if (pool.reserving.valid() &&
+      pool.reserving.wait_for(Clock::duration{}) == std::future_status::ready) {
+    const Status reserved = pool.reserving.get();
+    pool.failures = reserved ? 0 : pool.failures + 1;
+    if (!reserved) pool.reserved_in.clear();
+    // A single failure is usually an LVM command that has suspended the pool.
+    if (pool.failures == 3)
+      warn("lacks reserved chunks, and lvmd keeps trying: " + reserved.error().message);
+  }
+  const model::LogicalVolume* const lv = group.find(target.name);
+  if (lv == nullptr || !state || !can_have_reserve(*lv, *state)) {
+    // A repair of the pool can drop the chunks.
+    pool.reserved_in.clear();
+    pool.full_since.reset();
+    return;
+  }
+  const dev_t device = makedev(state->device.major, state->device.minor);
+  if (pool.reserved_in != lv->id && !pool.reserving.valid() &&
+      state->usage->data_percent < target.autoextend->threshold_percent) {
+    pool.reserved_in = lv->id;
+    pool.reserving = std::async(std::launch::async, reserve_chunks, device, lv->id);
+  }
+  if (!state->out_of_data_space || !model::next_extension(group, target).is_possible())
+    return pool.full_since.reset();
+  if (std::exchange(pool.size, lv->size) != lv->size || !pool.full_since) pool.full_since = now;
+  if (now - *pool.full_since < kLongestExtension) return;
+  pool.full_since = now;
+  pool.reserved_in.clear();
+  if (const auto freed = free_chunk(device); !freed)
+    warn("is full, and lvmd cannot free a reserved chunk: " + freed.error().message);
+  else if (*freed)
+    warn("is full and has not grown yet, so lvmd has freed a reserved chunk");
+}
+
+}  // namespace lvmd::volumes::observer
