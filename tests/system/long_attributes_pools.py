@@ -203,6 +203,16 @@ def test_a_suspension_that_waits_for_a_queued_write_ends(host: PoolHost) -> None
     host.await_reserved_chunks()
 
 
+def test_reserved_chunks_leave_space_in_a_pool_with_large_chunks(host: PoolHost) -> None:
+    """A reservation in a new pool could make the creation of its first volume fail. [P-GROW-6]"""
+    host.shell("lvremove -qy vg/growing && lvcreate -qy --type thin-pool -L 256M -c 16M -n growing vg")
+    assert host.shell("sleep 12; lvs --noheadings -o data_percent vg/growing") == "0.00"
+    host.volume("a", "64Mi", "growing")
+    host.await_reserved_chunks(1)
+    host.shell("lvextend -q -L 512M vg/growing")
+    host.await_reserved_chunks(2)
+
+
 def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
     """One volume is throttled, and a service writes the other one while it stops. The cases with
     a reboot come last, because it resets the settings of the host. [P-GROW-5]"""

@@ -102,13 +102,13 @@ class PoolHost(AttributesHost):
         self.until("! systemctl is-active writer")
         self.shell("test -e /run/case/stopped || { journalctl -u writer; exit 1; }")
 
-    def await_reserved_chunks(self) -> None:
-        """Waits until the pool `growing` has all of them, and no device that writes one. [P-GROW-6]"""
+    def await_reserved_chunks(self, count: int = 8) -> None:
+        """Waits until the pool `growing` has that many, and no device that writes one. [P-GROW-6]"""
         self.until("dmsetup message vg-growing-tpool 0 reserve_metadata_snap; "
                    "count=$(thin_dump -m /dev/mapper/vg-growing_tmeta | "
                    "grep -c 'dev_id=.167772... mapped_blocks=.1\"'); "
                    "dmsetup message vg-growing-tpool 0 release_metadata_snap; "
-                   "((count == 8)) && ! dmsetup ls | grep reserved-chunk")
+                   f"((count == {count})) && ! dmsetup ls | grep reserved-chunk")
 
     def reboot_cleanly(self) -> None:
         """Fails unless the shutdown completes, because the VM also restarts after a kernel panic."""

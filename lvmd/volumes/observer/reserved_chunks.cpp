@@ -4,11 +4,14 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <utility>
 
 #include "lib/base/log.hpp"
+#include "lib/base/parse_number.hpp"
+#include "lib/base/split.hpp"
 #include "lvmd/lvm/devmapper/dm_control.hpp"
 #include "lvmd/lvm/metadata/thin_metadata.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
@@ -22,6 +25,8 @@ using metadata::kLastThinId;
 
 // Longer than an extension takes, and well below the kernel's default timeout of a minute.
 constexpr std::chrono::seconds kLongestExtension{9};
+// In a small pool with large chunks, this keeps the reserve below the lowest threshold of 10 %.
+constexpr std::uint64_t kChunksPerReservedChunk = 16;
 
 // Opens the metadata device of a pool, which is the first parameter of its table.
 Result<UniqueFd> open_metadata(devmapper::DmControl& control, dev_t pool) {
@@ -53,10 +58,22 @@ Status reserve_chunk(const devmapper::DmControl& control, dev_t pool, const std:
   return {};
 }
 
-Status reserve_chunks(dev_t pool, const std::string& pool_id) {
+// Returns the size of a pool's chunks, which is the third parameter of its table.
+Result<model::Bytes> chunk_size(devmapper::DmControl& control, dev_t pool) {
+  ASSIGN_OR_RETURN(const auto table, control.table(pool));
+  const auto words = split(table, ' ');
+  const auto sectors = words.size() > 2 ? parse_number<std::uint64_t>(words[2]).value_or(0) : 0;
+  if (sectors == 0) return fail_errno(EINVAL, "parse the table " + table);
+  return model::Bytes{sectors * model::kSectorSize};
+}
+
+Status reserve_chunks(dev_t pool, const std::string& pool_id, model::Bytes size) {
   ASSIGN_OR_RETURN(auto control, devmapper::DmControl::open());
   ASSIGN_OR_RETURN(const auto metadata, open_metadata(control, pool));
-  for (std::uint64_t id = kFirstReservedThinId; id <= kLastThinId; ++id)
+  ASSIGN_OR_RETURN(const auto chunk, chunk_size(control, pool));
+  const std::uint64_t count = size.value / chunk.value / kChunksPerReservedChunk;
+  const std::uint64_t end = std::min(kFirstReservedThinId + count, kLastThinId + 1);
+  for (std::uint64_t id = kFirstReservedThinId; id < end; ++id)
     if (!has_chunk(metadata, id)) RETURN_IF_ERROR(reserve_chunk(control, pool, pool_id, id));
   return {};
 }
@@ -74,9 +91,10 @@ Result<bool> free_chunk(dev_t pool) {
 }
 
 bool can_have_reserve(const model::LogicalVolume& pool, const model::ThinPoolState& state) {
+  // In its first transaction, LVM deactivates the pool, which fails while a chunk is being written.
   // LVM counts its ids up from 1, and a transaction adds one or two of them.
   return state.usage && !state.read_only && !state.needs_check && !state.device.suspended &&
-         pool.disk_access < model::DiskAccess::kStale &&
+         pool.disk_access < model::DiskAccess::kStale && state.transaction_id > 0 &&
          state.transaction_id < kFirstReservedThinId / 2;
 }
 
@@ -107,14 +125,18 @@ void ReservedChunks::check(const model::VolumeGroup& group, const model::ThinPoo
     return;
   }
   const dev_t device = makedev(state->device.major, state->device.minor);
+  if (std::exchange(pool.size, lv->size) != lv->size) {
+    pool.reserved_in.clear();
+    pool.full_since.reset();
+  }
   if (pool.reserved_in != lv->id && !pool.reserving.valid() &&
       state->usage->data_percent < target.autoextend->threshold_percent) {
     pool.reserved_in = lv->id;
-    pool.reserving = std::async(std::launch::async, reserve_chunks, device, lv->id);
+    pool.reserving = std::async(std::launch::async, reserve_chunks, device, lv->id, lv->size);
   }
   if (!state->out_of_data_space || !model::next_extension(group, target).is_possible())
     return pool.full_since.reset();
-  if (std::exchange(pool.size, lv->size) != lv->size || !pool.full_since) pool.full_since = now;
+  if (!pool.full_since) pool.full_since = now;
   if (now - *pool.full_since < kLongestExtension) return;
   pool.full_since = now;
   pool.reserved_in.clear();

@@ -32,7 +32,7 @@ class ReservedChunks {
 
  private:
   struct Pool {
-    // The LV's id if the pool has all reserved chunks, or if `reserving` is adding them.
+    // The LV's id if the pool has all reserved chunks for `size`, or if `reserving` is adding them.
     std::string reserved_in;
     // This runs in a thread, because its writes wait if the pool fills meanwhile.
     std::future<Status> reserving;
