@@ -18,7 +18,6 @@
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/lvm/metadata/device_scan.hpp"
 #include "lvmd/lvm/state/pool_monitoring.hpp"
-#include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/names.hpp"
 
 namespace lvmd::volumes::observer {
@@ -313,10 +312,12 @@ void ObserverLoop::probe() {
 void ObserverLoop::check_reserved_chunks(Clock::time_point now) {
   const model::VolumeGroup* const group = observation_.group();
   if (group == nullptr) return;
-  for (const model::ThinPoolTarget* target : model::autoextended_pools(catalog_, group->name))
-    if (const model::LogicalVolume* const pool = group->find(target->name))
+  for (const model::DeviceClass& each : catalog_.device_classes) {
+    if (each.volume_group != group->name || !each.thin_pool) continue;
+    if (const model::LogicalVolume* const pool = group->find(each.thin_pool->name))
       if (const auto state = device_mapper_.thin_pool(group->id, pool->id))
-        reserved_chunks_.check(*group, *target, *state, now);
+        reserved_chunks_.check(*group, *each.thin_pool, *state, now);
+  }
 }
 
 void ObserverLoop::push(model::VgState state) {

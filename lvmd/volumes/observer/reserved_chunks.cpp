@@ -4,7 +4,6 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <utility>
@@ -67,14 +66,18 @@ Result<model::Bytes> chunk_size(devmapper::DmControl& control, dev_t pool) {
   return model::Bytes{sectors * model::kSectorSize};
 }
 
-Status reserve_chunks(dev_t pool, const std::string& pool_id, model::Bytes size) {
+// Adds or frees chunks until the pool has the reserve for `size`, which is none for 0.
+Status adjust_reserve(dev_t pool, const std::string& pool_id, model::Bytes size) {
   ASSIGN_OR_RETURN(auto control, devmapper::DmControl::open());
   ASSIGN_OR_RETURN(const auto metadata, open_metadata(control, pool));
   ASSIGN_OR_RETURN(const auto chunk, chunk_size(control, pool));
   const std::uint64_t count = size.value / chunk.value / kChunksPerReservedChunk;
-  const std::uint64_t end = std::min(kFirstReservedThinId + count, kLastThinId + 1);
-  for (std::uint64_t id = kFirstReservedThinId; id < end; ++id)
-    if (!has_chunk(metadata, id)) RETURN_IF_ERROR(reserve_chunk(control, pool, pool_id, id));
+  for (std::uint64_t id = kFirstReservedThinId; id <= kLastThinId; ++id) {
+    const bool is_wanted = id - kFirstReservedThinId < count;
+    if (has_chunk(metadata, id) == is_wanted) continue;
+    RETURN_IF_ERROR(is_wanted ? reserve_chunk(control, pool, pool_id, id)
+                              : control.send_message(pool, fmt::format("delete {}", id)));
+  }
   return {};
 }
 
@@ -98,6 +101,23 @@ bool can_have_reserve(const model::LogicalVolume& pool, const model::ThinPoolSta
          state.transaction_id < kFirstReservedThinId / 2;
 }
 
+// Returns the argument for adjust_reserve(), or nullopt if the reserve should stay as it is.
+std::optional<model::Bytes> size_for_reserve(const model::VolumeGroup& group,
+                                             const model::ThinPoolTarget& target,
+                                             const model::LogicalVolume& pool, double percent) {
+  // In outdated metadata, a chunk that seems free can have the data of a volume.
+  if (!pool.pool_condition ||
+      pool.pool_condition->health() == model::PoolHealth::kTransactionMismatch)
+    return std::nullopt;
+  if (percent < target.autoextend.value_or(model::Autoextend{}).threshold_percent)
+    return target.autoextend ? std::optional{pool.size} : std::nullopt;
+  // The volumes may need every chunk of a pool that cannot grow.
+  const model::PoolExtension extension = model::next_extension(group, target);
+  if (!target.autoextend || (!extension.is_possible() && !extension.obstacle.empty()))
+    return model::Bytes{0};
+  return std::nullopt;
+}
+
 }  // namespace
 
 void ReservedChunks::check(const model::VolumeGroup& group, const model::ThinPoolTarget& target,
@@ -108,38 +128,35 @@ void ReservedChunks::check(const model::VolumeGroup& group, const model::ThinPoo
     log::warning(fmt::format("thin pool {}/{} {}", group.name, target.name, problem),
                  {{log::kVg, group.name}, {log::kLv, target.name}});
   };
-  if (pool.reserving.valid() &&
-      pool.reserving.wait_for(Clock::duration{}) == std::future_status::ready) {
-    const Status reserved = pool.reserving.get();
-    pool.failures = reserved ? 0 : pool.failures + 1;
-    if (!reserved) pool.reserved_in.clear();
+  if (pool.adjusting.valid() &&
+      pool.adjusting.wait_for(Clock::duration{}) == std::future_status::ready) {
+    const Status done = pool.adjusting.get();
+    pool.failures = done ? 0 : pool.failures + 1;
+    if (!done) pool.adjusted.reset();
     // A single failure is usually an LVM command that has suspended the pool.
     if (pool.failures == 3)
-      warn("lacks reserved chunks, and lvmd keeps trying: " + reserved.error().message);
+      warn("has the wrong number of reserved chunks, and lvmd keeps trying: " +
+           done.error().message);
   }
   const model::LogicalVolume* const lv = group.find(target.name);
   if (lv == nullptr || !state || !can_have_reserve(*lv, *state)) {
     // A repair of the pool can drop the chunks.
-    pool.reserved_in.clear();
+    pool.adjusted.reset();
     pool.full_since.reset();
     return;
   }
   const dev_t device = makedev(state->device.major, state->device.minor);
-  if (std::exchange(pool.size, lv->size) != lv->size) {
-    pool.reserved_in.clear();
-    pool.full_since.reset();
-  }
-  if (pool.reserved_in != lv->id && !pool.reserving.valid() &&
-      state->usage->data_percent < target.autoextend->threshold_percent) {
-    pool.reserved_in = lv->id;
-    pool.reserving = std::async(std::launch::async, reserve_chunks, device, lv->id, lv->size);
+  const auto size = size_for_reserve(group, target, *lv, state->usage->data_percent);
+  if (size && pool.adjusted != std::pair{lv->id, *size} && !pool.adjusting.valid()) {
+    pool.adjusted = {lv->id, *size};
+    pool.adjusting = std::async(std::launch::async, adjust_reserve, device, lv->id, *size);
   }
   if (!state->out_of_data_space || !model::next_extension(group, target).is_possible())
     return pool.full_since.reset();
-  if (!pool.full_since) pool.full_since = now;
+  if (std::exchange(pool.size, lv->size) != lv->size || !pool.full_since) pool.full_since = now;
   if (now - *pool.full_since < kLongestExtension) return;
   pool.full_since = now;
-  pool.reserved_in.clear();
+  pool.adjusted.reset();
   if (const auto freed = free_chunk(device); !freed)
     warn("is full, and lvmd cannot free a reserved chunk: " + freed.error().message);
   else if (*freed)

@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "lib/base/result.hpp"
 #include "lvmd/model/device_class.hpp"
@@ -25,18 +26,18 @@ class ReservedChunks {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // Call it every few seconds for each pool with autoextend. `state` is the kernel's present state
+  // Call it every few seconds for the pool of each class. `state` is the kernel's present state
   // of the pool, or nullopt if it is inactive. Waits for the pool's disks only to free a chunk.
   void check(const model::VolumeGroup& group, const model::ThinPoolTarget& target,
              const std::optional<model::ThinPoolState>& state, Clock::time_point now);
 
  private:
   struct Pool {
-    // The LV's id if the pool has all reserved chunks for `size`, or if `reserving` is adding them.
-    std::string reserved_in;
+    // The LV's id, and the size for which it has its reserve or will have it after `adjusting`.
+    std::optional<std::pair<std::string, model::Bytes>> adjusted;
     // This runs in a thread, because its writes wait if the pool fills meanwhile.
-    std::future<Status> reserving;
-    // The number of consecutive failures of `reserving`.
+    std::future<Status> adjusting;
+    // The number of consecutive failures of `adjusting`.
     unsigned failures = 0;
     // Since when the pool has been full at `size` without a freed chunk.
     std::optional<Clock::time_point> full_since;
