@@ -20,6 +20,11 @@ constexpr const char* kThinCheck =
     R"(global{thin_check_options=["-q","--clear-needs-check-flag"]})";
 constexpr const char* kRepairTag = "lvmctl-repair";
 
+// True if the kernel has replaced a superblock of zeroes with that of an empty pool.
+bool is_reinitialized(const LvmVolume& pool) {
+  return pool.pool_state == "transaction_id_mismatch" && pool.condition.reason == "ThinPoolDamaged";
+}
+
 // The steps refer to the object.
 class PoolRepair {
  public:
@@ -35,7 +40,7 @@ class PoolRepair {
       return fail(Code::kNotFound, "LVM finds no thin pool {}: see `lvmctl status`", path_);
     const LvmVolume& pool = group.volumes.at(pool_);
     const bool works = pool.pool_state == "ok" || pool.pool_state == "out_of_data_space";
-    if (pool.is_lost || pool.pool_state == "transaction_id_mismatch")
+    if (pool.is_lost || (pool.pool_state == "transaction_id_mismatch" && !is_reinitialized(pool)))
       return fail(Code::kFailedPrecondition, "{}", pool.condition.message);
     std::vector<std::string> volumes;
     bool has_inactive = false;
@@ -102,8 +107,9 @@ class PoolRepair {
     return change("n", path_);
   }
 
-  // Returns the settings for each attempt of `lvconvert --repair`, the most exact one first.
-  Result<std::vector<std::string>> repair_methods() const {
+  // Returns a shell command for each attempt of `lvconvert --repair`, the most exact one first.
+  // LVM passes the arguments "-i OLD -o NEW".
+  Result<std::vector<std::string>> repair_methods(bool has_empty_superblock) const {
     ASSIGN_OR_RETURN(const auto pool,
                      lvm_report(view_, {"lvs", path_}, "transaction_id,chunk_size"));
     ASSIGN_OR_RETURN(const auto rows, lvm_report(view_, {"lvs", volumes()}, "thin_id"));
@@ -111,30 +117,32 @@ class PoolRepair {
     const std::uint64_t chunks = view_.group.volumes.at(pool_).size_bytes / chunk;
     std::string ids;
     for (const auto& row : rows) ids += " " + row[0];
-    // The others need no superblock. LVM appends "-i OLD -o NEW" to the options.
+    const std::string search = fmt::format(
+        "({0}/lvmd-inspect thin-metadata $2 {1} {2} {3}{4} >{5}/thin.xml && "
+        "thin_restore -q -i {5}/thin.xml -o $4; code=$?; rm {5}/thin.xml; exit $code)",
+        LVMD_LIBEXECDIR, pool[0][0], chunk / 512, chunks, ids, kStateDirectory);
+    // thin_repair would believe that superblock.
+    if (has_empty_superblock) return std::vector{search};
     return std::vector<std::string>{
-        "",
-        fmt::format(
-            R"(global{{thin_repair_executable="/bin/sh" thin_repair_options=["-c",)"
-            R"("{0}/lvmd-inspect thin-metadata $2 {1} {2} {3}{4} >{5}/thin.xml && )"
-            R"(thin_restore -q -i {5}/thin.xml -o $4; code=$?; rm {5}/thin.xml; exit $code","sh"]}})",
-            LVMD_LIBEXECDIR, pool[0][0], chunk / 512, chunks, ids, kStateDirectory),
-        fmt::format(R"(global{{thin_repair_options=["--transaction-id={}",)"
-                    R"("--data-block-size={}","--nr-data-blocks={}"]}})",
+        "thin_repair $*", search,
+        fmt::format("thin_repair --transaction-id={} --data-block-size={} --nr-data-blocks={} $*",
                     pool[0][0], chunk / 512, chunks)};
   }
 
-  Status replace_metadata() const {
-    ASSIGN_OR_RETURN(const auto methods, repair_methods());
+  Status replace_metadata(bool has_empty_superblock) const {
+    ASSIGN_OR_RETURN(const auto methods, repair_methods(has_empty_superblock));
     Status repaired;
-    for (const std::string& settings : methods) {
-      const bool is_search = settings.contains("lvmd-inspect");
+    for (const std::string& command : methods) {
+      const bool is_search = command.contains("lvmd-inspect");
       if (is_search)
         note(
             "warning: thin_repair cannot use the superblock, so the last state of the pool must be "
             "guessed. After discards, a volume can get chunks that another one has used since.");
       LvmView view = view_;
-      view.settings += settings;
+      view.settings += fmt::format(
+          R"(global{{thin_repair_executable="/bin/sh" )"
+          R"(thin_repair_options=["-c","{} && {}/lvmd-inspect thin-repaired $4","sh"]}})",
+          command, LVMD_LIBEXECDIR);
       repaired = run_lvm(view, {"lvconvert", "--yes", "--repair", path_});
       // Only the failure of the tool itself justifies another attempt, or the advice below.
       if (repaired || !repaired.error().message.contains("Repair of thin metadata"))
@@ -154,12 +162,19 @@ class PoolRepair {
 
   Status check_and_repair() {
     const Status checked = change("y", path_);
+    ASSIGN_OR_RETURN(view_, read_again(volume_group_, view_));
+    // LVM notices empty metadata only if it is at least two transactions behind.
+    const bool is_empty = checked ? is_reinitialized(view_.group.volumes.at(pool_))
+                                  : checked.error().message.contains("transaction_id is 0,");
     // Only damage justifies a repair.
-    if (checked || !checked.error().message.contains("Check of pool")) return checked;
+    if (is_empty)
+      RETURN_IF_ERROR(deactivate());
+    else if (checked || !checked.error().message.contains("Check of pool"))
+      return checked;
     for (const auto& [name, lv] : view_.group.volumes)
       if (name.ends_with("_pmspare") && lv.is_lost)
         RETURN_IF_ERROR(run_lvm(view_, {"lvremove", "--yes", volume_group_ + "/" + name}));
-    RETURN_IF_ERROR(replace_metadata());
+    RETURN_IF_ERROR(replace_metadata(is_empty));
     const LvmGroup before = view_.group;
     ASSIGN_OR_RETURN(view_, read_again(volume_group_, view_));
     for (const auto& [name, lv] : view_.group.volumes)

@@ -73,6 +73,12 @@ Condition condition_of_pool(const VolumeGroup& group, const LogicalVolume& pool)
                                 group.name, pool.name));
   const PoolHealth health = pool.pool_condition.value_or(PoolCondition{}).health();
   if (health == PoolHealth::kOk) return {};
+  // LVM does not check metadata that begins with zeroes, and the kernel takes it for new.
+  if (health == PoolHealth::kTransactionMismatch && pool.pool_condition->kernel_transaction == 0)
+    return unusable("ThinPoolDamaged",
+                    fmt::format("thin pool {0}/{1} has lost the superblock of its metadata, so the "
+                                "kernel finds no volumes in it: run `lvmctl repair {0}/{1}`",
+                                group.name, pool.name));
   if (health == PoolHealth::kOutOfDataSpace)
     if (const Status grows = check_legs_can_grow(group, pool); !grows)
       return degraded("ThinPoolDegraded",

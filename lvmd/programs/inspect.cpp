@@ -7,6 +7,7 @@
 //   lvmd-inspect thin-metadata DEVICE TRANSACTION CHUNK_SECTORS CHUNKS THIN_ID...
 //                                       prints the mappings of a pool that lacks its superblock,
 //                                       or exits with 3 if it finds none
+//   lvmd-inspect thin-repaired DEVICE   corrects the metadata that a repair has just written
 //
 // lvmctl/lvm.hpp describes the fields. After a failure, the JSON has only the field "error".
 #include <fcntl.h>
@@ -28,6 +29,7 @@
 #include "lib/base/split.hpp"
 #include "lib/base/state_directory.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
+#include "lvmd/lvm/metadata/thin_block.hpp"
 #include "lvmd/lvm/metadata/thin_metadata.hpp"
 #include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
@@ -211,10 +213,18 @@ int print_thin_metadata(const std::string& device, std::span<const std::string> 
   return printed.error().code == Code::kNotFound ? 3 : 1;
 }
 
+int correct_thin_metadata(const std::string& device) {
+  const UniqueFd fd{::open(device.c_str(), O_RDWR | O_CLOEXEC)};
+  const Status corrected = fd ? metadata::correct_free_chunks(fd.get()) : fail_errno(errno, device);
+  if (!corrected) fmt::print(stderr, "{}\n", corrected.error().message);
+  return corrected ? 0 : 1;
+}
+
 int run(const std::vector<std::string>& words) {
   const std::string verb = words.empty() ? "" : words.front();
   if (verb == "thin-metadata" && words.size() >= 5)
     return print_thin_metadata(words[1], std::span{words}.subspan(2));
+  if (verb == "thin-repaired" && words.size() == 2) return correct_thin_metadata(words[1]);
   if (verb == "users" && words.size() == 3) return print_users(words[1], words[2]);
   if (verb != "exposed" && (words.size() < 2 || (verb != "group" && verb != "query"))) {
     fmt::print(stderr, "lvmd-inspect is started by lvmctl. See lvmctl(8).\n");

@@ -213,6 +213,39 @@ def test_reserved_chunks_leave_space_in_a_pool_with_large_chunks(host: PoolHost)
     host.await_reserved_chunks(2)
 
 
+@pytest.mark.parametrize("setting", [", autoextend: {max-size: 64Mi}", ""])
+def test_volumes_get_every_chunk_of_a_pool_that_cannot_grow(host: PoolHost, setting: str) -> None:
+    """[P-GROW-6]"""
+    device = host.volume("a", "64Mi", "growing")
+    host.await_reserved_chunks()
+    host.reconfigure(CLASSES.replace(", autoextend: {}", setting))
+    host.shell(f"dd if=/dev/zero of={device} bs=1M count=64 oflag=direct")
+    assert host.pool_mib("growing") == 64
+
+
+@pytest.mark.parametrize("source, block", [("urandom", "0"), ("zero", "0"), ("urandom", "$index")],
+                         ids=["superblock", "zeroes", "space-map"])
+def test_a_repaired_pool_has_its_data_and_uses_an_extension(host: PoolHost, source: str, block: str) -> None:
+    """The volume has the first chunks, which a reserve in empty metadata would take. [P-DISK-7, P-GROW-6]"""
+    host.reconfigure(CLASSES.replace(", autoextend: {}", ""))
+    host.ctl("create a 160Mi --class growing")
+    host.shell("for n in {0..15}; do dd if=/dev/urandom of=/dev/vg/a bs=64K seek=$n count=1 conv=fsync; done")
+    content = "head -c 1M /dev/vg/a | md5sum"
+    before = host.shell(content)
+    *_, disk, start = host.shell("dmsetup table vg-growing_tmeta").split()
+    # The superblock has the block number of the metadata space map's index at offset 208.
+    host.shell(f"systemctl stop lvmd; udevadm settle; vgchange -an vg && rm /run/lvmd/*.activated && "
+               f"index=$(od -An -tu8 -N8 -j $(({start} * 512 + 208)) /dev/block/{disk}) && "
+               f"dd if=/dev/{source} of=/dev/block/{disk} seek=$(({start} + 8 * {block})) count=8 conv=fsync")
+    host.reconfigure(CLASSES)
+    host.until("lvmctl status | grep 'lvmctl repair vg/growing'")
+    host.shell("sleep 6")  # The observer checks the reserve every 5 s.
+    host.ctl("repair vg/growing --yes")
+    assert host.shell(content) == before
+    host.shell("lvextend -q -L 256M vg/growing; dd if=/dev/zero of=/dev/vg/a bs=1M count=160 oflag=direct & "
+               "while kill -0 $! 2>/dev/null; do ! dmesg | grep out-of-data-space || exit; sleep 1; done; wait $!")
+
+
 def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
     """One volume is throttled, and a service writes the other one while it stops. The cases with
     a reboot come last, because it resets the settings of the host. [P-GROW-5]"""

@@ -68,8 +68,9 @@ def test_the_only_disk_returns_under_another_name() -> None:
         assert [condition(claim) for claim in (thick, thin, encrypted)] == [""] * 3
 
 
-def test_a_pool_fails_its_check_at_boot() -> None:
-    """[P-COND-3, P-DISK-7]"""
+@pytest.mark.parametrize("source", ["urandom", "zero"])
+def test_a_pool_lacks_its_superblock_at_boot(source: str) -> None:
+    """LVM does not check a superblock of zeroes, and the kernel replaces it. [P-COND-3, P-DISK-7]"""
     with disk_host(2, "--pool-size 64Mi") as host:
         claim = host.pod()
         # The metadata has many commits, of which the largest has a volume that is gone.
@@ -83,10 +84,10 @@ def test_a_pool_fails_its_check_at_boot() -> None:
         content = f"cd /dev/vg && md5sum {claim.name} copy empty"
         before = host.shell(content)
         table = host.shell("dmsetup table vg-pool0_tmeta").split()
-        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && dd if=/dev/urandom count=8 "
+        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && dd if=/dev/{source} count=8 "
                    f"of=/dev/block/{table[3]} seek={table[4]} conv=fsync && sync")
         host.machine.reboot()
-        host.until("journalctl -b -u lvmd | grep 'Check of pool'")
+        host.await_status("lvmctl repair")
         refused = host.call("CreateLV", name="more", device_class="thin", size_bytes=8 * MIB)
         assert refused.code == "UNAVAILABLE" and "lvmctl repair vg/pool0" in refused.message
         command = host.advice("lvmctl repair")

@@ -10,6 +10,7 @@ metadata = static_library(
   'pv_table.cpp',
   'reading.cpp',
   'segment_parser.cpp',
+  'thin_block.cpp',
   'thin_metadata.cpp',
   'volume_group_metadata.cpp',
   dependencies: metadata_deps,

@@ -5,68 +5,22 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <vector>
 
 #include "lib/base/files.hpp"
+#include "lvmd/lvm/metadata/thin_block.hpp"
 
 namespace lvmd::metadata {
 namespace {
 
-constexpr std::size_t kNodeBytes = 4096;
-constexpr std::size_t kNodeHeaderBytes = 32;
-// The sizes of values. The details of a volume begin with the number of its chunks.
-constexpr std::size_t kWordBytes = 8;
+// The details of a volume begin with the number of its chunks.
 constexpr std::size_t kDetailsBytes = 24;
 // A mapping has the chunk in its upper bits, and the number of earlier snapshots in these.
 constexpr unsigned kTimeBits = 24;
 constexpr std::uint64_t kTimeMask = (1U << kTimeBits) - 1;
-constexpr int kDeepestTree = 8;
-
-std::uint32_t crc32c(std::string_view bytes) {
-  static constexpr auto kCrc32c = [] {
-    std::array<std::uint32_t, 256> table{};
-    for (std::uint32_t i = 0; i < table.size(); ++i) {
-      table[i] = i;
-      for (int bit = 0; bit < 8; ++bit)
-        table[i] = (table[i] >> 1U) ^ ((table[i] & 1U) * 0x82f63b78U);
-    }
-    return table;
-  }();
-  std::uint32_t sum = ~0U;
-  for (const char c : bytes)
-    sum = kCrc32c[(sum ^ static_cast<unsigned char>(c)) & 0xffU] ^ (sum >> 8U);
-  return sum;
-}
-
-// A node or the superblock.
-struct ThinBlock {
-  // What the kernel adds to the checksum of each kind.
-  static constexpr std::uint32_t kNode = 121107;
-  static constexpr std::uint32_t kSuperblock = 160774;
-
-  // The alignment permits direct IO. The address sanitizer of g++ does not keep it on the stack.
-  struct alignas(kNodeBytes) Page : std::array<char, kNodeBytes> {};
-  std::unique_ptr<Page> page = std::make_unique<Page>();
-
-  [[nodiscard]] std::uint64_t operator()(std::size_t at, std::size_t size) const {
-    std::uint64_t value = 0;
-    while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>((*page)[at + size]);
-    return value;
-  }
-  [[nodiscard]] bool read(int fd, std::uint64_t block) {  // NOLINT(*-const): it changes the page
-    return ::pread(fd, page->data(), kNodeBytes, static_cast<off_t>(block * kNodeBytes)) ==
-               std::ssize(*page) &&
-           (*this)(8, 8) == block;
-  }
-  [[nodiscard]] bool is_intact(std::uint32_t kind) const {
-    return (*this)(0, 4) == (crc32c({page->begin() + 4, page->end()}) ^ kind);
-  }
-};
 
 struct BtreeNode {
   bool is_leaf = false;

@@ -36,6 +36,9 @@ TEST_CASE("a pool that cannot be changed is unavailable, with the remedy [P-POOL
         "thin pool vg/pool is read-only",
         "lvextend --poolmetadatasize"},
        {{.kernel = PoolHealth::kNeedsCheck}, "needs a check", "lvmctl repair vg/pool"},
+       {{.kernel = PoolHealth::kOk, .kernel_transaction = 0, .metadata_transaction = 7},
+        "has lost the superblock",
+        "lvmctl repair vg/pool"},
        {{.kernel = PoolHealth::kOk, .kernel_transaction = 9, .metadata_transaction = 7},
         "transaction id 9 in the kernel and 7 in LVM's metadata",
         "vgcfgrestore --force -f FILE vg`"}}));

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "lib/base/files.hpp"
+#include "lvmd/lvm/metadata/thin_block.hpp"
 #include "lvmd/lvm/metadata/thin_metadata.hpp"
 #include "tests/catch_runner/catch.hpp"
 
@@ -33,6 +34,28 @@ class ThinImage {
     node(2, 24, {{7, chunks}, {metadata::kFirstReservedThinId, 1}});
   }
 
+  // Returns a leaf of the space map with one bitmap, which claims to have no free chunk.
+  std::uint64_t space_map(std::uint64_t key, const std::string& reference_counts) {
+    const std::uint64_t bitmap = bytes_.size() / 4096;
+    std::string header(4, '\0');
+    put(header, bitmap, 8);
+    bytes_ += with_checksum(header + reference_counts, 240779U);
+    return node(2, 16, {{key, bitmap}});
+  }
+
+  // Returns the number of free chunks in `leaf` after the correction.
+  [[nodiscard]] Result<std::uint64_t> correct(std::uint64_t root, std::uint64_t leaf) const {
+    std::string superblock(76, '\0');
+    put(superblock, root, 8);
+    const UniqueFd fd{::memfd_create("metadata", MFD_CLOEXEC)};
+    RETURN_IF_ERROR(write_all(fd.get(), with_checksum(superblock, 160774U) + bytes_.substr(4096),
+                              "the metadata"));
+    RETURN_IF_ERROR(metadata::correct_free_chunks(fd.get()));
+    metadata::ThinBlock block;
+    REQUIRE((block.read(fd.get(), leaf) && block.is_intact(metadata::ThinBlock::kNode)));
+    return block(48, 4);
+  }
+
   void damage(std::uint64_t block) { bytes_.at((block * 4096) + 4000) = 1; }
 
   [[nodiscard]] Result<std::string> recover() const {
@@ -46,12 +69,13 @@ class ThinImage {
   }
 
  private:
+  static void put(std::string& to, std::uint64_t value, std::size_t size) {
+    for (; size > 0; --size, value >>= 8U) to += static_cast<char>(value & 0xffU);
+  }
+
   std::uint64_t node(std::uint64_t flags, std::size_t value_bytes, const Entries& entries) {
     const std::uint64_t block = bytes_.size() / 4096;
     std::string body;
-    const auto put = [](std::string& to, std::uint64_t value, std::size_t size) {
-      for (; size > 0; --size, value >>= 8U) to += static_cast<char>(value & 0xffU);
-    };
     put(body, flags, 4);
     put(body, block, 8);
     put(body, entries.size(), 4);
@@ -59,15 +83,20 @@ class ThinImage {
     put(body, value_bytes, 8);
     for (const auto& [key, value] : entries) put(body, key, 8);
     for (const auto& [key, value] : entries) put(body, value, value_bytes);
+    bytes_ += with_checksum(body, 121107U);
+    return block;
+  }
+
+  static std::string with_checksum(std::string body, std::uint32_t kind) {
     body.resize(4092);
     std::uint32_t crc = ~0U;
     for (const char c : body) {
       crc ^= static_cast<unsigned char>(c);
       for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1U) ^ ((crc & 1U) * 0x82f63b78U);
     }
-    put(bytes_, crc ^ 121107U, 4);
-    bytes_ += body;
-    return block;
+    std::string block;
+    put(block, crc ^ kind, 4);
+    return block + body;
   }
 
   std::string bytes_ = std::string(4096, '\0');
@@ -113,4 +142,15 @@ TEST_CASE("thin metadata: an impossible commit is not recovered", "[metadata][P-
   const auto recovered = image.recover();
   REQUIRE_FALSE(recovered.has_value());
   CHECK(recovered.error().code == Code::kNotFound);
+}
+
+TEST_CASE("thin metadata: the last bitmap of a large pool is recounted", "[metadata][P-DISK-7]") {
+  ThinImage image;
+  const auto first = image.space_map(0, "");
+  const auto last = image.space_map(1, "\x39\x01");  // The counts are 1, 2, 3, 0 and 1.
+  const auto root = image.branch({{0, first}, {1, last}});
+  CHECK(image.correct(root, last).value() == 16320 - 4);
+  CHECK(image.correct(root, first).value() == 0);
+  image.damage(last - 1);
+  CHECK_FALSE(image.correct(root, last));
 }

@@ -1,0 +1,48 @@
+// The blocks of a thin pool's metadata, as Linux defines them in drivers/md/persistent-data.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+
+#include "lib/base/result.hpp"
+
+namespace lvmd::metadata {
+
+inline constexpr std::size_t kNodeBytes = 4096;
+inline constexpr std::size_t kNodeHeaderBytes = 32;
+// The size of a key, and of the number of a block.
+inline constexpr std::size_t kWordBytes = 8;
+inline constexpr int kDeepestTree = 8;
+
+// The superblock, a node of a B-tree, or a bitmap of a space map.
+struct ThinBlock {
+  // What the kernel adds to the checksum of each kind.
+  static constexpr std::uint32_t kNode = 121107;
+  static constexpr std::uint32_t kSuperblock = 160774;
+  static constexpr std::uint32_t kBitmap = 240779;
+
+  // The alignment permits direct IO. The address sanitizer of g++ does not keep it on the stack.
+  struct alignas(kNodeBytes) Page : std::array<char, kNodeBytes> {};
+  std::unique_ptr<Page> page = std::make_unique<Page>();
+
+  // Returns the little-endian number of `size` bytes at the offset `at`.
+  [[nodiscard]] std::uint64_t operator()(std::size_t at, std::size_t size) const {
+    std::uint64_t value = 0;
+    while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>((*page)[at + size]);
+    return value;
+  }
+
+  // Returns false after an IO error, or if the content belongs to another block.
+  [[nodiscard]] bool read(int fd, std::uint64_t block);
+  [[nodiscard]] bool is_intact(std::uint32_t kind) const;
+};
+
+// Corrects the number of free chunks in the last bitmap of metadata that thin_repair or
+// thin_restore has just written to `fd` [P-DISK-7]. Their version 0.9 counts only the chunks that
+// exist, but the kernel expects the count to include those that an extension will add. Otherwise it
+// reports these chunks as free and never allocates them, so writes wait forever. Idempotent. The
+// metadata must not be in use.
+[[nodiscard]] Status correct_free_chunks(int fd);
+
+}  // namespace lvmd::metadata
