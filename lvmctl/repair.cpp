@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <fstream>
 
 #include "lib/base/attributes.hpp"
 #include "lib/base/parse_number.hpp"
@@ -115,62 +117,95 @@ class PoolRepair {
     ASSIGN_OR_RETURN(const auto rows, lvm_report(view_, {"lvs", volumes()}, "thin_id"));
     const std::uint64_t chunk = parse_number<std::uint64_t>(pool.at(0)[1]).value_or(1);
     const std::uint64_t chunks = view_.group.volumes.at(pool_).size_bytes / chunk;
-    std::string ids;
-    for (const auto& row : rows) ids += " " + row[0];
+    std::string facts = fmt::format("{} {} {}", pool[0][0], chunk / 512, chunks);
+    for (const auto& row : rows) facts += " " + row[0];
     const std::string search = fmt::format(
-        "({0}/lvmd-inspect thin-metadata $2 {1} {2} {3}{4} >{5}/thin.xml && "
-        "thin_restore -q -i {5}/thin.xml -o $4; code=$?; rm {5}/thin.xml; exit $code)",
-        LVMD_LIBEXECDIR, pool[0][0], chunk / 512, chunks, ids, kStateDirectory);
+        "({0}/lvmd-inspect thin-metadata $2 {1} >{2}/thin.xml && "
+        "thin_restore -q -i {2}/thin.xml -o $4; code=$?; rm {2}/thin.xml; exit $code)",
+        LVMD_LIBEXECDIR, facts, kStateDirectory);
     // thin_repair would believe that superblock.
     if (has_empty_superblock) return std::vector{search};
-    return std::vector<std::string>{
-        "thin_repair $*", search,
-        fmt::format("thin_repair --transaction-id={} --data-block-size={} --nr-data-blocks={} $*",
-                    pool[0][0], chunk / 512, chunks)};
+    // thin_repair 0.9 also succeeds if it has saved nothing. The last attempt must save a volume,
+    // and the devices of reserved chunks do not count.
+    return std::vector{
+        fmt::format("thin_repair $* && {}/lvmd-inspect thin-compare $2 $4 {}", LVMD_LIBEXECDIR,
+                    facts),
+        search,
+        fmt::format(
+            "thin_repair --transaction-id={} --data-block-size={} --nr-data-blocks={} $* && "
+            "thin_dump --skip-mappings $4 | grep -v dev_id=.167772[01][0-9] | grep -q dev_id",
+            pool[0][0], chunk / 512, chunks)};
   }
 
   Status replace_metadata(bool has_empty_superblock) const {
     ASSIGN_OR_RETURN(const auto methods, repair_methods(has_empty_superblock));
     Status repaired;
     for (const std::string& command : methods) {
-      const bool is_search = command.contains("lvmd-inspect");
+      const bool is_search = command.contains("thin-metadata");
       if (is_search)
         note(
-            "warning: thin_repair cannot use the superblock, so the last state of the pool must be "
-            "guessed. After discards, a volume can get chunks that another one has used since.");
+            "warning: thin_repair cannot recover the last state of the pool, so lvmctl searches "
+            "for "
+            "it. If it finds only an older one, volumes lack recent writes, and after discards "
+            "they "
+            "can get chunks that another volume has used since.");
       LvmView view = view_;
       view.settings += fmt::format(
           R"(global{{thin_repair_executable="/bin/sh" )"
-          R"(thin_repair_options=["-c","{} && {}/lvmd-inspect thin-repaired $4","sh"]}})",
+          R"(thin_repair_options=["-c","{} && {}/lvmd-inspect thin-correct $4","sh"]}})",
           command, LVMD_LIBEXECDIR);
       repaired = run_lvm(view, {"lvconvert", "--yes", "--repair", path_});
       // Only the failure of the tool itself justifies another attempt, or the advice below.
       if (repaired || !repaired.error().message.contains("Repair of thin metadata"))
         return repaired;
       if (is_search && !repaired.error().message.contains("(status:3)"))
-        return fail(Code::kUnavailable,
-                    "the metadata is unchanged: check the disks and the free space in {}, and "
-                    "repeat the command ({})",
-                    kStateDirectory, repaired.error().message);
+        return fail(
+            Code::kUnavailable,
+            "the metadata has not been replaced: check the disks and the free space in {}, and "
+            "repeat the command ({})",
+            kStateDirectory, repaired.error().message);
     }
-    return fail(Code::kFailedPrecondition,
-                "the metadata cannot be repaired, and is unchanged. A newer thin_repair may save "
-                "some volumes. To give up all volumes of the "
-                "pool, run `lvremove -ff {}` and `lvmctl setup`, and restore their backups ({})",
-                path_, repaired.error().message);
+    return fail(
+        Code::kFailedPrecondition,
+        "the metadata cannot be repaired, and has not been replaced. A newer thin_repair may save "
+        "some volumes. To give up all volumes of the "
+        "pool, run `lvremove -ff {}` and `lvmctl setup`, and restore their backups ({})",
+        path_, repaired.error().message);
+  }
+
+  // LVM does not check such metadata, and at an activation the kernel overwrites its first blocks.
+  Result<bool> begins_with_zeroes() const {
+    const std::string metadata = path_ + "_tmeta";
+    ASSIGN_OR_RETURN(const auto row, lvm_report(view_, {"lvs", metadata}, "lv_dm_path"));
+    RETURN_IF_ERROR(change("y", metadata));
+    std::array<char, 64> header{};
+    const bool is_read = static_cast<bool>(
+        std::ifstream{row.at(0)[0], std::ios::binary}.read(header.data(), header.size()));
+    RETURN_IF_ERROR(change("n", metadata));
+    // So does the metadata of a pool that has never been used.
+    ASSIGN_OR_RETURN(const auto pool, lvm_report(view_, {"lvs", path_}, "transaction_id"));
+    return is_read && header == decltype(header){} && pool.at(0)[0] != "0";
   }
 
   Status check_and_repair() {
-    const Status checked = change("y", path_);
-    ASSIGN_OR_RETURN(view_, read_again(volume_group_, view_));
-    // LVM notices empty metadata only if it is at least two transactions behind.
-    const bool is_empty = checked ? is_reinitialized(view_.group.volumes.at(pool_))
-                                  : checked.error().message.contains("transaction_id is 0,");
-    // Only damage justifies a repair.
-    if (is_empty)
+    ASSIGN_OR_RETURN(const bool lacks_superblock, begins_with_zeroes());
+    bool is_empty = false;
+    if (!lacks_superblock) {
+      const Status checked = change("y", path_);
+      ASSIGN_OR_RETURN(view_, read_again(volume_group_, view_));
+      // LVM notices empty metadata only if it is at least two transactions behind.
+      is_empty = checked ? is_reinitialized(view_.group.volumes.at(pool_))
+                         : checked.error().message.contains("transaction_id is 0,");
+      // Only damage justifies a repair.
+      if (!is_empty && (checked || !checked.error().message.contains("Check of pool")))
+        return checked;
+    }
+    if (is_empty) {
+      note(
+          "warning: at an earlier activation, the kernel has overwritten the first blocks of the "
+          "metadata, which may have had the newest mappings.");
       RETURN_IF_ERROR(deactivate());
-    else if (checked || !checked.error().message.contains("Check of pool"))
-      return checked;
+    }
     for (const auto& [name, lv] : view_.group.volumes)
       if (name.ends_with("_pmspare") && lv.is_lost)
         RETURN_IF_ERROR(run_lvm(view_, {"lvremove", "--yes", volume_group_ + "/" + name}));

@@ -4,11 +4,14 @@
 //   lvmd-inspect exposed                prints as JSON what LVM reads without lvmd's filter
 //   lvmd-inspect users MAJOR MINOR      prints what uses a block device
 //   lvmd-inspect query ARGUMENT...      runs an LVM command that changes nothing
-//   lvmd-inspect thin-metadata DEVICE TRANSACTION CHUNK_SECTORS CHUNKS THIN_ID...
-//                                       prints the mappings of a pool that lacks its superblock,
-//                                       or exits with 3 if it finds none
-//   lvmd-inspect thin-repaired DEVICE   corrects the metadata that a repair has just written
+//   lvmd-inspect thin-metadata DEVICE POOL
+//                                       prints the mappings of a damaged pool, or exits with 3 if
+//                                       it finds none
+//   lvmd-inspect thin-compare ORIGINAL REPAIRED POOL
+//                                       exits with 3 if a repair has dropped volumes or mappings
+//   lvmd-inspect thin-correct REPAIRED  corrects the space maps that a repair has just written
 //
+// POOL is TRANSACTION CHUNK_SECTORS CHUNKS THIN_ID...
 // lvmctl/lvm.hpp describes the fields. After a failure, the JSON has only the field "error".
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -195,36 +198,37 @@ int print_users(const std::string& major_text, const std::string& minor_text) {
   return 0;
 }
 
-int print_thin_metadata(const std::string& device, std::span<const std::string> words) {
+metadata::ThinPoolFacts parse_pool(std::span<const std::string> words) {
   std::vector<std::uint64_t> numbers;
   numbers.reserve(words.size());
   for (const std::string& word : words)
     numbers.push_back(parse_number<std::uint64_t>(word).value_or(0));
-  const UniqueFd fd{::open(device.c_str(), O_RDONLY | O_CLOEXEC)};
-  const Status printed =
-      metadata::recover_thin_metadata(fd.get(),
-                                      {.transaction_id = numbers.at(0),
-                                       .chunk_sectors = numbers.at(1),
-                                       .chunks = numbers.at(2),
-                                       .thin_ids = {numbers.begin() + 3, numbers.end()}},
-                                      std::cout);
-  if (printed) return 0;
-  fmt::print(stderr, "{}\n", printed.error().message);
-  return printed.error().code == Code::kNotFound ? 3 : 1;
+  return {.transaction_id = numbers.at(0),
+          .chunk_sectors = numbers.at(1),
+          .chunks = numbers.at(2),
+          .thin_ids = {numbers.begin() + 3, numbers.end()}};
 }
 
-int correct_thin_metadata(const std::string& device) {
-  const UniqueFd fd{::open(device.c_str(), O_RDWR | O_CLOEXEC)};
-  const Status corrected = fd ? metadata::correct_free_chunks(fd.get()) : fail_errno(errno, device);
-  if (!corrected) fmt::print(stderr, "{}\n", corrected.error().message);
-  return corrected ? 0 : 1;
+int exit_code_of(const Status& status) {
+  if (status) return 0;
+  fmt::print(stderr, "{}\n", status.error().message);
+  return status.error().code == Code::kNotFound ? 3 : 1;
 }
 
 int run(const std::vector<std::string>& words) {
   const std::string verb = words.empty() ? "" : words.front();
+  const auto device = [&words](std::size_t at, int mode) {
+    return UniqueFd{::open(words[at].c_str(), mode | O_CLOEXEC)};
+  };
   if (verb == "thin-metadata" && words.size() >= 5)
-    return print_thin_metadata(words[1], std::span{words}.subspan(2));
-  if (verb == "thin-repaired" && words.size() == 2) return correct_thin_metadata(words[1]);
+    return exit_code_of(metadata::recover_thin_metadata(
+        device(1, O_RDONLY).get(), parse_pool(std::span{words}.subspan(2)), std::cout));
+  if (verb == "thin-compare" && words.size() >= 6)
+    return exit_code_of(metadata::check_repaired_metadata(device(1, O_RDONLY).get(),
+                                                          device(2, O_RDONLY).get(),
+                                                          parse_pool(std::span{words}.subspan(3))));
+  if (verb == "thin-correct" && words.size() == 2)
+    return exit_code_of(metadata::correct_space_maps(device(1, O_RDWR).get()));
   if (verb == "users" && words.size() == 3) return print_users(words[1], words[2]);
   if (verb != "exposed" && (words.size() < 2 || (verb != "group" && verb != "query"))) {
     fmt::print(stderr, "lvmd-inspect is started by lvmctl. See lvmctl(8).\n");

@@ -15,7 +15,7 @@ from .pool_node import host, shared  # noqa: F401 (fixtures)
 _FILL_METADATA = """python3 - <<'END'
 import fcntl, struct
 with open("/dev/mapper/control", "wb") as control:
-    for number in range(9000, 9700):
+    for number in range(9000, 9000 + %d):
         header = struct.pack("5I28x264s", 4, 0, 0, 1024, 312, b"vg-%s-tpool")
         message = struct.pack("Q704s", 0, f"create_thin {number}".encode())
         fcntl.ioctl(control, 0xC138FD0E, header + message)  # DM_TARGET_MSG
@@ -178,7 +178,7 @@ def test_metadata_grows_or_is_reported_before_lvm_refuses_volumes(host: PoolHost
     host.reconfigure(CLASSES.replace("autoextend: {}", "autoextend: {threshold-percent: 90}"))
     for pool in ("growing", "fixed"):
         host.ctl(f"create in-{pool} 8Mi --class {pool}")
-        host.shell(_FILL_METADATA % pool)
+        host.shell(_FILL_METADATA % (700, pool))
     host.until("lvs -o lv_metadata_size vg/growing | grep 8.00m")
     host.ctl("snapshot in-growing s")
     host.ctl("snapshot in-fixed t", FAILED)
@@ -223,20 +223,24 @@ def test_volumes_get_every_chunk_of_a_pool_that_cannot_grow(host: PoolHost, sett
     assert host.pool_mib("growing") == 64
 
 
-@pytest.mark.parametrize("source, block", [("urandom", "0"), ("zero", "0"), ("urandom", "$index")],
-                         ids=["superblock", "zeroes", "space-map"])
-def test_a_repaired_pool_has_its_data_and_uses_an_extension(host: PoolHost, source: str, block: str) -> None:
+def damage_metadata(host: PoolHost, source: str, pointer: int) -> None:
+    """Overwrites the block whose number is at the offset `pointer` of the superblock."""
+    *_, disk, start = host.shell("dmsetup table vg-growing_tmeta").split()
+    host.shell(f"systemctl stop lvmd; udevadm settle; vgchange -an vg && rm -f /run/lvmd/*.activated && "
+               f"block=$(od -An -tu8 -N8 -j $(({start} * 512 + {pointer})) /dev/block/{disk}) && "
+               f"dd if=/dev/{source} of=/dev/block/{disk} seek=$(({start} + 8 * block)) count=8 conv=fsync")
+
+
+@pytest.mark.parametrize("source, pointer", [("urandom", 8), ("zero", 8), ("urandom", 208), ("urandom", 328)],
+                         ids=["superblock", "zeroes", "space-map", "details"])
+def test_a_repaired_pool_has_its_data_and_uses_extensions(host: PoolHost, source: str, pointer: int) -> None:
     """The volume has the first chunks, which a reserve in empty metadata would take. [P-DISK-7, P-GROW-6]"""
     host.reconfigure(CLASSES.replace(", autoextend: {}", ""))
     host.ctl("create a 160Mi --class growing")
     host.shell("for n in {0..15}; do dd if=/dev/urandom of=/dev/vg/a bs=64K seek=$n count=1 conv=fsync; done")
     content = "head -c 1M /dev/vg/a | md5sum"
     before = host.shell(content)
-    *_, disk, start = host.shell("dmsetup table vg-growing_tmeta").split()
-    # The superblock has the block number of the metadata space map's index at offset 208.
-    host.shell(f"systemctl stop lvmd; udevadm settle; vgchange -an vg && rm /run/lvmd/*.activated && "
-               f"index=$(od -An -tu8 -N8 -j $(({start} * 512 + 208)) /dev/block/{disk}) && "
-               f"dd if=/dev/{source} of=/dev/block/{disk} seek=$(({start} + 8 * {block})) count=8 conv=fsync")
+    damage_metadata(host, source, pointer)
     host.reconfigure(CLASSES)
     host.until("lvmctl status | grep 'lvmctl repair vg/growing'")
     host.shell("sleep 6")  # The observer checks the reserve every 5 s.
@@ -244,6 +248,21 @@ def test_a_repaired_pool_has_its_data_and_uses_an_extension(host: PoolHost, sour
     assert host.shell(content) == before
     host.shell("lvextend -q -L 256M vg/growing; dd if=/dev/zero of=/dev/vg/a bs=1M count=160 oflag=direct & "
                "while kill -0 $! 2>/dev/null; do ! dmesg | grep out-of-data-space || exit; sleep 1; done; wait $!")
+    host.shell("lvextend -q --poolmetadatasize 8M vg/growing")
+    host.shell(_FILL_METADATA % (1100, "growing"))
+    host.ctl("status")
+
+
+def test_the_repair_does_not_let_the_kernel_replace_a_superblock_of_zeroes(host: PoolHost) -> None:
+    """After a repair, the mappings are in the first blocks of the metadata. [P-DISK-7]"""
+    host.ctl("create a 8Mi --class growing")
+    host.shell("dd if=/dev/urandom of=/dev/vg/a bs=1M count=1 conv=fsync")
+    before = host.shell("md5sum /dev/vg/a")
+    for _ in range(2):
+        damage_metadata(host, "zero", 8)
+        host.ctl("repair vg/growing --yes")
+        assert host.shell("md5sum /dev/vg/a") == before
+    host.restart()
 
 
 def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:

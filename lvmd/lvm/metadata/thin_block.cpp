@@ -9,6 +9,12 @@
 namespace lvmd::metadata {
 namespace {
 
+// After their headers, a bitmap has a reference count of two bits for each block, and the index of
+// the metadata space map has an entry for each bitmap: its block, and its number of free blocks.
+constexpr std::size_t kHeaderBytes = 16;
+constexpr std::size_t kIndexEntryBytes = 16;
+constexpr std::uint64_t kBlocksPerBitmap = (kNodeBytes - kHeaderBytes) * 4;
+
 std::uint32_t crc32c(std::string_view bytes) {
   static constexpr auto kCrc32c = [] {
     std::array<std::uint32_t, 256> table{};
@@ -34,14 +40,41 @@ void store(ThinBlock::Page& page, std::size_t at, std::uint32_t value) {
     page.at(at + i) = static_cast<char>(value >> (8 * i));
 }
 
-// A bitmap has a header, and then a reference count of two bits for each chunk.
-std::uint32_t count_free_chunks(const ThinBlock& bitmap) {
-  constexpr std::size_t kHeaderBytes = 16;
+Failure unreadable_space_map() { return fail(Code::kInternal, "cannot read the new space map"); }
+
+// Recounts the bitmap of the index entry at the offset `entry` of `index`, and writes that block.
+Status recount(int fd, ThinBlock& index, std::uint32_t kind, std::size_t entry) {
+  ThinBlock bitmap;
+  if (entry + kIndexEntryBytes > kNodeBytes || !bitmap.read(fd, index(entry, kWordBytes)) ||
+      !bitmap.is_intact(ThinBlock::kBitmap))
+    return unreadable_space_map();
   std::uint32_t count = 0;
   for (const char byte : std::span<const char>{*bitmap.page}.subspan(kHeaderBytes))
     for (unsigned shift = 0; shift < 8; shift += 2)
       if ((static_cast<unsigned char>(byte) & (3U << shift)) == 0) ++count;
-  return count;
+  store(*index.page, entry + kWordBytes, count);
+  store(*index.page, 0, checksum(index, kind));
+  const auto offset = static_cast<off_t>(index(8, kWordBytes) * kNodeBytes);
+  if (::pwrite(fd, index.page->data(), kNodeBytes, offset) != std::ssize(*index.page) ||
+      ::fdatasync(fd) != 0)
+    return fail_errno(errno, "write the space map");
+  return {};
+}
+
+// The index of the data space map is a B-tree.
+Status correct_data_space_map(int fd, std::uint64_t block) {
+  for (int depth = 0; depth < kDeepestTree; ++depth) {
+    ThinBlock node;
+    if (!node.read(fd, block) || !node.is_intact(ThinBlock::kNode)) break;
+    const bool is_leaf = node(4, 4) == 2;
+    const std::size_t value_bytes = is_leaf ? kIndexEntryBytes : kWordBytes;
+    const std::uint64_t count = node(16, 4);
+    const std::uint64_t end = kNodeHeaderBytes + (node(20, 4) * kWordBytes) + (count * value_bytes);
+    if (count == 0 || node(24, 4) != value_bytes || end > kNodeBytes) break;
+    if (is_leaf) return recount(fd, node, ThinBlock::kNode, end - value_bytes);
+    block = node(end - value_bytes, kWordBytes);
+  }
+  return unreadable_space_map();
 }
 
 }  // namespace
@@ -56,37 +89,20 @@ bool ThinBlock::is_intact(std::uint32_t kind) const {
   return (*this)(0, 4) == checksum(*this, kind);
 }
 
-Status correct_free_chunks(int fd) {
-  // The offset in the superblock of the tree with a struct disk_index_entry for each bitmap.
-  constexpr std::size_t kBitmapRoot = 80;
-  constexpr std::size_t kIndexEntryBytes = 16;
-  const auto damaged = [] { return fail(Code::kInternal, "cannot read the new space map"); };
-  ThinBlock node;
-  if (!node.read(fd, 0) || !node.is_intact(ThinBlock::kSuperblock)) return damaged();
-  std::uint64_t block = node(kBitmapRoot, kWordBytes);
-  for (int depth = 0; depth < kDeepestTree; ++depth) {
-    if (!node.read(fd, block) || !node.is_intact(ThinBlock::kNode)) break;
-    const bool is_leaf = node(4, 4) == 2;
-    const std::size_t value_bytes = is_leaf ? kIndexEntryBytes : kWordBytes;
-    const std::uint64_t count = node(16, 4);
-    const std::uint64_t end = kNodeHeaderBytes + (node(20, 4) * kWordBytes) + (count * value_bytes);
-    if (count == 0 || node(24, 4) != value_bytes || end > kNodeBytes) break;
-    const std::size_t last = end - value_bytes;
-    if (!is_leaf) {
-      block = node(last, kWordBytes);
-      continue;
-    }
-    ThinBlock bitmap;
-    if (!bitmap.read(fd, node(last, kWordBytes)) || !bitmap.is_intact(ThinBlock::kBitmap)) break;
-    store(*node.page, last + kWordBytes, count_free_chunks(bitmap));
-    store(*node.page, 0, checksum(node, ThinBlock::kNode));
-    if (::pwrite(fd, node.page->data(), kNodeBytes, static_cast<off_t>(block * kNodeBytes)) !=
-            std::ssize(*node.page) ||
-        ::fdatasync(fd) != 0)
-      return fail_errno(errno, "write the space map");
-    return {};
-  }
-  return damaged();
+Status correct_space_maps(int fd) {
+  // The offsets of fields of the two struct disk_sm_root in the superblock.
+  constexpr std::size_t kDataIndex = 80;
+  constexpr std::size_t kMetadataBlocks = 192;
+  constexpr std::size_t kMetadataIndex = 208;
+  ThinBlock superblock;
+  ThinBlock index;
+  if (!superblock.read(fd, 0) || !superblock.is_intact(ThinBlock::kSuperblock) ||
+      !index.read(fd, superblock(kMetadataIndex, kWordBytes)) ||
+      !index.is_intact(ThinBlock::kIndex))
+    return unreadable_space_map();
+  RETURN_IF_ERROR(correct_data_space_map(fd, superblock(kDataIndex, kWordBytes)));
+  const std::uint64_t last = (superblock(kMetadataBlocks, kWordBytes) - 1) / kBlocksPerBitmap;
+  return recount(fd, index, ThinBlock::kIndex, kHeaderBytes + (last * kIndexEntryBytes));
 }
 
 }  // namespace lvmd::metadata

@@ -15,12 +15,13 @@ inline constexpr std::size_t kNodeHeaderBytes = 32;
 inline constexpr std::size_t kWordBytes = 8;
 inline constexpr int kDeepestTree = 8;
 
-// The superblock, a node of a B-tree, or a bitmap of a space map.
+// The superblock, a node of a B-tree, or a bitmap or the index of a space map.
 struct ThinBlock {
   // What the kernel adds to the checksum of each kind.
   static constexpr std::uint32_t kNode = 121107;
   static constexpr std::uint32_t kSuperblock = 160774;
   static constexpr std::uint32_t kBitmap = 240779;
+  static constexpr std::uint32_t kIndex = 160478;
 
   // The alignment permits direct IO. The address sanitizer of g++ does not keep it on the stack.
   struct alignas(kNodeBytes) Page : std::array<char, kNodeBytes> {};
@@ -38,11 +39,11 @@ struct ThinBlock {
   [[nodiscard]] bool is_intact(std::uint32_t kind) const;
 };
 
-// Corrects the number of free chunks in the last bitmap of metadata that thin_repair or
-// thin_restore has just written to `fd` [P-DISK-7]. Their version 0.9 counts only the chunks that
-// exist, but the kernel expects the count to include those that an extension will add. Otherwise it
-// reports these chunks as free and never allocates them, so writes wait forever. Idempotent. The
-// metadata must not be in use.
-[[nodiscard]] Status correct_free_chunks(int fd);
+// Corrects the number of free blocks in the last bitmap of both space maps, in metadata that
+// thin_repair or thin_restore has just written to `fd` [P-DISK-7]. Their version 0.9 counts only
+// the blocks that exist, but the kernel expects the count to include those that an extension will
+// add. Otherwise it reports these blocks as free and never allocates them, so writes wait forever
+// or fail. Idempotent. The metadata must not be in use.
+[[nodiscard]] Status correct_space_maps(int fd);
 
 }  // namespace lvmd::metadata

@@ -16,6 +16,8 @@
 namespace lvmd::metadata {
 namespace {
 
+// An offset in struct thin_disk_superblock.
+constexpr std::size_t kMappingRoot = 320;
 // The details of a volume begin with the number of its chunks.
 constexpr std::size_t kDetailsBytes = 24;
 // A mapping has the chunk in its upper bits, and the number of earlier snapshots in these.
@@ -168,9 +170,8 @@ struct ThinVolume {
 
 // Reads the last commit of a pool that may be in use.
 std::optional<ThinVolume> find_thin_volume(int fd, const ThinTrees& trees, std::uint64_t thin_id) {
-  // The offsets in struct thin_disk_superblock.
+  // More offsets in the superblock.
   constexpr std::size_t kVersion = 40;
-  constexpr std::size_t kMappingRoot = 320;
   constexpr std::size_t kDetailsRoot = 328;
   constexpr std::size_t kChunkSectors = 336;
   for (int attempt = 0; attempt < 1000; ++attempt) {
@@ -232,6 +233,22 @@ class UnsharedMappings {
   BtreeNode leaf_;
   std::size_t entry_ = 0;
 };
+
+// Returns the root of the mappings of each volume in the commit that the superblock names, or
+// nothing if any of them is damaged or missing.
+std::vector<std::uint64_t> last_commit(int fd, ThinTrees& trees, Recency& recency) {
+  ThinBlock superblock;
+  if (!superblock.read(fd, 0) || !superblock.is_intact(ThinBlock::kSuperblock)) return {};
+  auto roots = trees.of_volumes(superblock(kMappingRoot, 8), kWordBytes);
+  Recency sum;
+  for (const std::uint64_t root : roots) {
+    const auto mappings = trees.summarize(root);
+    if (!mappings) return {};
+    sum.add(mappings->recency);
+  }
+  recency = sum;
+  return roots;
+}
 
 // Returns the root of the mappings of each volume. A commit also has a tree of details, whose
 // numbers of chunks must agree.
@@ -323,12 +340,26 @@ Status visit_thin_changes(int fd, std::uint64_t base_id, std::uint64_t thin_id,
   return unreadable_mappings(thin_id);
 }
 
+Status check_repaired_metadata(int original_fd, int repaired_fd, const ThinPoolFacts& pool) {
+  ThinTrees original_trees{original_fd, pool};
+  ThinTrees repaired_trees{repaired_fd, pool};
+  Recency original;
+  Recency repaired;
+  if (last_commit(repaired_fd, repaired_trees, repaired).size() != pool.thin_ids.size())
+    return fail(Code::kNotFound, "the repaired metadata does not have the volumes of the pool");
+  if (!last_commit(original_fd, original_trees, original).empty() && original != repaired)
+    return fail(Code::kNotFound, "the repaired metadata lacks mappings that are intact");
+  return {};
+}
+
 Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml) {
   const off_t size = ::lseek(fd, 0, SEEK_END);
   if (size < 0) return fail_errno(errno, "the metadata device");
   ThinTrees trees{fd, pool};
   Recency newest;
-  const auto roots = newest_commit(trees, static_cast<std::uint64_t>(size) / kNodeBytes, newest);
+  auto roots = last_commit(fd, trees, newest);
+  if (roots.empty())
+    roots = newest_commit(trees, static_cast<std::uint64_t>(size) / kNodeBytes, newest);
   if (roots.size() != pool.thin_ids.size())
     return fail(Code::kNotFound, "the metadata has no intact commit with the volumes of the pool");
   // As after a snapshot of each volume, the kernel takes all chunks for shared. That is always

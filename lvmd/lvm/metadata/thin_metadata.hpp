@@ -28,10 +28,16 @@ struct ThinPoolFacts {
   std::set<std::uint64_t> thin_ids;
 };
 
-// Reads the metadata device `fd`, and writes the input of thin_restore(8). Of the intact commits
-// that have exactly the pool's volumes, it takes the one with the most chunks that were written
-// since the last snapshot. That is the last commit, unless chunks were discarded. Returns NotFound
-// if there is none. Omits reserved chunks.
+// Returns NotFound unless the result of thin_repair(8) has exactly the pool's volumes, and as many
+// chunks as the original if the mappings of that are intact.
+[[nodiscard]] Status check_repaired_metadata(int original_fd, int repaired_fd,
+                                             const ThinPoolFacts& pool);
+
+// Reads the metadata device `fd`, and writes the input of thin_restore(8). It takes the commit that
+// the superblock names if its mappings are intact. Otherwise, of the intact commits that have
+// exactly the pool's volumes, it takes the one with the most chunks that were written since the
+// last snapshot. That is the last commit, unless it is damaged or chunks were discarded. Returns
+// NotFound if there is none. Omits reserved chunks.
 [[nodiscard]] Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml);
 
 // Calls `visit` with the offset and the length in bytes of each chunk of a thin volume, in

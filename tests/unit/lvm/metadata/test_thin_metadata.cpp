@@ -12,6 +12,12 @@ using namespace lvmd;
 
 namespace {
 
+using metadata::ThinBlock;
+
+metadata::ThinPoolFacts facts() {
+  return {.transaction_id = 1, .chunk_sectors = 128, .chunks = 100, .thin_ids = {7}};
+}
+
 // The metadata of a pool with 100 chunks and the volume 7.
 class ThinImage {
  public:
@@ -34,43 +40,57 @@ class ThinImage {
     node(2, 24, {{7, chunks}, {metadata::kFirstReservedThinId, 1}});
   }
 
-  // Returns a leaf of the space map with one bitmap, which claims to have no free chunk.
+  // Returns a leaf of the data space map with one bitmap, which claims to have no free chunk.
   std::uint64_t space_map(std::uint64_t key, const std::string& reference_counts) {
-    const std::uint64_t bitmap = bytes_.size() / 4096;
-    std::string header(4, '\0');
-    put(header, bitmap, 8);
-    bytes_ += with_checksum(header + reference_counts, 240779U);
-    return node(2, 16, {{key, bitmap}});
+    return node(2, 16, {{key, add(reference_counts, ThinBlock::kBitmap)}});
   }
 
-  // Returns the number of free chunks in `leaf` after the correction.
-  [[nodiscard]] Result<std::uint64_t> correct(std::uint64_t root, std::uint64_t leaf) const {
-    std::string superblock(76, '\0');
-    put(superblock, root, 8);
-    const UniqueFd fd{::memfd_create("metadata", MFD_CLOEXEC)};
-    RETURN_IF_ERROR(write_all(fd.get(), with_checksum(superblock, 160774U) + bytes_.substr(4096),
-                              "the metadata"));
-    RETURN_IF_ERROR(metadata::correct_free_chunks(fd.get()));
-    metadata::ThinBlock block;
-    REQUIRE((block.read(fd.get(), leaf) && block.is_intact(metadata::ThinBlock::kNode)));
-    return block(48, 4);
+  // Like space_map(), for the index of the metadata space map, with two bitmaps.
+  std::uint64_t index(const std::string& last_reference_counts) {
+    std::string entries;
+    put(entries, add("", ThinBlock::kBitmap), 16);
+    put(entries, add(last_reference_counts, ThinBlock::kBitmap), 16);
+    return add(entries, ThinBlock::kIndex);
+  }
+
+  // Writes a superblock with a number at each offset.
+  void superblock(const Entries& fields) {
+    std::string body;
+    for (const auto& [offset, value] : fields) {
+      body.resize(offset - 4);
+      put(body, value, 8);
+    }
+    bytes_.replace(0, 4096, with_checksum(body, ThinBlock::kSuperblock));
+  }
+
+  // Makes a commit without details the last one.
+  void last_commit(std::uint64_t root) { superblock({{320, node(2, 8, {{7, root}})}}); }
+
+  [[nodiscard]] UniqueFd open() const {
+    UniqueFd fd{::memfd_create("metadata", MFD_CLOEXEC)};
+    REQUIRE(write_all(fd.get(), bytes_, "the metadata"));
+    return fd;
   }
 
   void damage(std::uint64_t block) { bytes_.at((block * 4096) + 4000) = 1; }
 
   [[nodiscard]] Result<std::string> recover() const {
-    const UniqueFd fd{::memfd_create("metadata", MFD_CLOEXEC)};
-    RETURN_IF_ERROR(write_all(fd.get(), bytes_, "the metadata"));
     std::ostringstream xml;
-    RETURN_IF_ERROR(metadata::recover_thin_metadata(
-        fd.get(), {.transaction_id = 1, .chunk_sectors = 128, .chunks = 100, .thin_ids = {7}},
-        xml));
+    RETURN_IF_ERROR(metadata::recover_thin_metadata(open().get(), facts(), xml));
     return xml.str();
   }
 
  private:
   static void put(std::string& to, std::uint64_t value, std::size_t size) {
     for (; size > 0; --size, value >>= 8U) to += static_cast<char>(value & 0xffU);
+  }
+
+  std::uint64_t add(const std::string& content, std::uint32_t kind) {
+    const std::uint64_t block = bytes_.size() / 4096;
+    std::string header(4, '\0');
+    put(header, block, 8);
+    bytes_ += with_checksum(header + content, kind);
+    return block;
   }
 
   std::uint64_t node(std::uint64_t flags, std::size_t value_bytes, const Entries& entries) {
@@ -144,13 +164,41 @@ TEST_CASE("thin metadata: an impossible commit is not recovered", "[metadata][P-
   CHECK(recovered.error().code == Code::kNotFound);
 }
 
-TEST_CASE("thin metadata: the last bitmap of a large pool is recounted", "[metadata][P-DISK-7]") {
+TEST_CASE("thin metadata: intact mappings need no details", "[metadata][P-DISK-7]") {
+  ThinImage image;
+  image.commit(image.mappings({{0, 10}}), 1);
+  image.last_commit(image.mappings({{0, 10}, {1, 11}}));
+  CHECK(image.recover().value().contains(R"(origin_begin="0" data_begin="10" length="2")"));
+
+  ThinImage repaired;
+  const auto is_accepted = [&] {
+    return metadata::check_repaired_metadata(image.open().get(), repaired.open().get(), facts())
+        .has_value();
+  };
+  CHECK_FALSE(is_accepted());
+  repaired.last_commit(repaired.mappings({{0, 10}}));
+  CHECK_FALSE(is_accepted());
+  repaired.last_commit(repaired.mappings({{0, 10}, {1, 11}}));
+  CHECK(is_accepted());
+}
+
+TEST_CASE("thin metadata: the last bitmaps of a large pool are recounted", "[metadata][P-DISK-7]") {
   ThinImage image;
   const auto first = image.space_map(0, "");
   const auto last = image.space_map(1, "\x39\x01");  // The counts are 1, 2, 3, 0 and 1.
-  const auto root = image.branch({{0, first}, {1, last}});
-  CHECK(image.correct(root, last).value() == 16320 - 4);
-  CHECK(image.correct(root, first).value() == 0);
+  const auto index = image.index("\x01");
+  image.superblock({{80, image.branch({{0, first}, {1, last}})}, {192, 2 * 16320}, {208, index}});
+  const UniqueFd fd = image.open();
+  REQUIRE(metadata::correct_space_maps(fd.get()));
+  const auto number = [&fd](std::uint64_t at, std::uint32_t kind, std::size_t offset) {
+    ThinBlock block;
+    REQUIRE((block.read(fd.get(), at) && block.is_intact(kind)));
+    return block(offset, 4);
+  };
+  CHECK(number(first, ThinBlock::kNode, 48) == 0);
+  CHECK(number(last, ThinBlock::kNode, 48) == 16320 - 4);
+  CHECK(number(index, ThinBlock::kIndex, 24) == 0);
+  CHECK(number(index, ThinBlock::kIndex, 40) == 16320 - 1);
   image.damage(last - 1);
-  CHECK_FALSE(image.correct(root, last));
+  CHECK_FALSE(metadata::correct_space_maps(image.open().get()));
 }
