@@ -209,6 +209,21 @@ metadata::ThinPoolFacts parse_pool(std::span<const std::string> words) {
           .thin_ids = {numbers.begin() + 3, numbers.end()}};
 }
 
+Status run_on_thin_metadata(std::span<const std::string> words) {
+  const auto device = [words](std::size_t at, int mode) {
+    return UniqueFd{::open(words[at].c_str(), mode | O_CLOEXEC)};
+  };
+  if (words[0] == "thin-metadata" && words.size() >= 5)
+    return metadata::recover_thin_metadata(device(1, O_RDONLY).get(), parse_pool(words.subspan(2)),
+                                           std::cout);
+  if (words[0] == "thin-compare" && words.size() >= 6)
+    return metadata::check_repaired_metadata(device(1, O_RDONLY).get(), device(2, O_RDONLY).get(),
+                                             parse_pool(words.subspan(3)));
+  if (words[0] == "thin-correct" && words.size() == 2)
+    return metadata::correct_space_maps(device(1, O_RDWR).get());
+  return fail(Code::kInvalidArgument, "lvmd-inspect is started by lvmctl. See lvmctl(8).");
+}
+
 int exit_code_of(const Status& status) {
   if (status) return 0;
   fmt::print(stderr, "{}\n", status.error().message);
@@ -217,18 +232,7 @@ int exit_code_of(const Status& status) {
 
 int run(const std::vector<std::string>& words) {
   const std::string verb = words.empty() ? "" : words.front();
-  const auto device = [&words](std::size_t at, int mode) {
-    return UniqueFd{::open(words[at].c_str(), mode | O_CLOEXEC)};
-  };
-  if (verb == "thin-metadata" && words.size() >= 5)
-    return exit_code_of(metadata::recover_thin_metadata(
-        device(1, O_RDONLY).get(), parse_pool(std::span{words}.subspan(2)), std::cout));
-  if (verb == "thin-compare" && words.size() >= 6)
-    return exit_code_of(metadata::check_repaired_metadata(device(1, O_RDONLY).get(),
-                                                          device(2, O_RDONLY).get(),
-                                                          parse_pool(std::span{words}.subspan(3))));
-  if (verb == "thin-correct" && words.size() == 2)
-    return exit_code_of(metadata::correct_space_maps(device(1, O_RDWR).get()));
+  if (verb.starts_with("thin-")) return exit_code_of(run_on_thin_metadata(words));
   if (verb == "users" && words.size() == 3) return print_users(words[1], words[2]);
   if (verb != "exposed" && (words.size() < 2 || (verb != "group" && verb != "query"))) {
     fmt::print(stderr, "lvmd-inspect is started by lvmctl. See lvmctl(8).\n");

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "lib/base/files.hpp"
+#include "lib/base/unique_fd.hpp"
 #include "lvmd/lvm/metadata/thin_block.hpp"
 #include "lvmd/lvm/metadata/thin_metadata.hpp"
 #include "tests/catch_runner/catch.hpp"
