@@ -145,10 +145,8 @@ class PoolRepair {
       if (is_search)
         note(
             "warning: thin_repair cannot recover the last state of the pool, so lvmctl searches "
-            "for "
-            "it. If it finds only an older one, volumes lack recent writes, and after discards "
-            "they "
-            "can get chunks that another volume has used since.");
+            "for it. If it finds only an older one, volumes lack recent writes, and after discards "
+            "they can get chunks that another volume has used since.");
       LvmView view = view_;
       view.settings += fmt::format(
           R"(global{{thin_repair_executable="/bin/sh" )"
@@ -179,10 +177,14 @@ class PoolRepair {
     ASSIGN_OR_RETURN(const auto row, lvm_report(view_, {"lvs", metadata}, "lv_dm_path"));
     RETURN_IF_ERROR(change("y", metadata));
     std::array<char, 64> header{};
-    const bool is_read = static_cast<bool>(
-        std::ifstream{row.at(0)[0], std::ios::binary}.read(header.data(), header.size()));
+    std::ifstream device{row.at(0)[0], std::ios::binary};
+    const bool is_open = device.is_open();
+    // After an IO error, the kernel cannot take the metadata for new either.
+    const bool is_read = static_cast<bool>(device.read(header.data(), header.size()));
+    device.close();
     RETURN_IF_ERROR(change("n", metadata));
-    // So does the metadata of a pool that has never been used.
+    if (!is_open) return fail(Code::kUnavailable, "cannot open {}: repeat the command", row[0][0]);
+    // The metadata of a pool that has never been used can begin with zeroes too.
     ASSIGN_OR_RETURN(const auto pool, lvm_report(view_, {"lvs", path_}, "transaction_id"));
     return is_read && header == decltype(header){} && pool.at(0)[0] != "0";
   }

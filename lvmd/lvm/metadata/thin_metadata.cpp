@@ -235,15 +235,20 @@ class UnsharedMappings {
 };
 
 // Returns the root of the mappings of each volume in the commit that the superblock names, or
-// nothing if any of them is damaged or missing.
-std::vector<std::uint64_t> last_commit(int fd, ThinTrees& trees, Recency& recency) {
+// nothing if any of them is damaged or missing. Ignores other devices, such as that of a volume
+// whose removal a crash has interrupted.
+std::vector<std::uint64_t> last_commit(int fd, ThinTrees& trees, const ThinPoolFacts& pool,
+                                       Recency& recency) {
   ThinBlock superblock;
   if (!superblock.read(fd, 0) || !superblock.is_intact(ThinBlock::kSuperblock)) return {};
-  auto roots = trees.of_volumes(superblock(kMappingRoot, 8), kWordBytes);
+  std::vector<std::uint64_t> roots;
   Recency sum;
-  for (const std::uint64_t root : roots) {
-    const auto mappings = trees.summarize(root);
+  for (const std::uint64_t id : pool.thin_ids) {
+    const auto root = trees.look_up(superblock(kMappingRoot, 8), kWordBytes, id);
+    if (!root) return {};
+    const auto mappings = trees.summarize(*root);
     if (!mappings) return {};
+    roots.push_back(*root);
     sum.add(mappings->recency);
   }
   recency = sum;
@@ -345,9 +350,9 @@ Status check_repaired_metadata(int original_fd, int repaired_fd, const ThinPoolF
   ThinTrees repaired_trees{repaired_fd, pool};
   Recency original;
   Recency repaired;
-  if (last_commit(repaired_fd, repaired_trees, repaired).size() != pool.thin_ids.size())
+  if (last_commit(repaired_fd, repaired_trees, pool, repaired).size() != pool.thin_ids.size())
     return fail(Code::kNotFound, "the repaired metadata does not have the volumes of the pool");
-  if (!last_commit(original_fd, original_trees, original).empty() && original != repaired)
+  if (!last_commit(original_fd, original_trees, pool, original).empty() && original != repaired)
     return fail(Code::kNotFound, "the repaired metadata lacks mappings that are intact");
   return {};
 }
@@ -357,7 +362,7 @@ Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xm
   if (size < 0) return fail_errno(errno, "the metadata device");
   ThinTrees trees{fd, pool};
   Recency newest;
-  auto roots = last_commit(fd, trees, newest);
+  auto roots = last_commit(fd, trees, pool, newest);
   if (roots.empty())
     roots = newest_commit(trees, static_cast<std::uint64_t>(size) / kNodeBytes, newest);
   if (roots.size() != pool.thin_ids.size())

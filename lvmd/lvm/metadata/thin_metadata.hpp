@@ -28,7 +28,7 @@ struct ThinPoolFacts {
   std::set<std::uint64_t> thin_ids;
 };
 
-// Returns NotFound unless the result of thin_repair(8) has exactly the pool's volumes, and as many
+// Returns NotFound unless the result of thin_repair(8) has all of the pool's volumes, and as many
 // chunks as the original if the mappings of that are intact.
 [[nodiscard]] Status check_repaired_metadata(int original_fd, int repaired_fd,
                                              const ThinPoolFacts& pool);

@@ -64,8 +64,8 @@ class ThinImage {
     bytes_.replace(0, 4096, with_checksum(body, ThinBlock::kSuperblock));
   }
 
-  // Makes a commit without details the last one.
-  void last_commit(std::uint64_t root) { superblock({{320, node(2, 8, {{7, root}})}}); }
+  // Makes a commit without details the last one. It also has a device that LVM has removed.
+  void last_commit(std::uint64_t root) { superblock({{320, node(2, 8, {{3, root}, {7, root}})}}); }
 
   [[nodiscard]] UniqueFd open() const {
     UniqueFd fd{::memfd_create("metadata", MFD_CLOEXEC)};
