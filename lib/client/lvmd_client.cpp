@@ -192,16 +192,17 @@ class LvmdClient final : public VolumeService {
   }
 
   Result<Quantity> create_snapshot(const VolumeName& volume, const std::string& source,
-                                   const std::string& access_type, Quantity size,
-                                   const std::string& owner, const std::string& claim,
-                                   const std::string& backup) override {
+                                   const AccessType& access_type, Quantity size,
+                                   const OwnerId& owner, const ClaimName& claim,
+                                   const BackupId& backup) override {
     auto request = make_volume_request<proto::CreateLVSnapshotRequest>(volume);
     request.set_source_volume(source);
-    request.set_access_type(access_type);
+    request.set_access_type(access_type.value);
     request.set_size_bytes(size.value);
-    ASSIGN_OR_RETURN(const auto created,
-                     lvmd_.call(*volumes_, &Volumes::CreateLVSnapshot, request,
-                                {{kOwnerKey, owner}, {kClaimKey, claim}, {kBackupKey, backup}}));
+    ASSIGN_OR_RETURN(const auto created, lvmd_.call(*volumes_, &Volumes::CreateLVSnapshot, request,
+                                                    {{kOwnerKey, owner.value},
+                                                     {kClaimKey, claim.value},
+                                                     {kBackupKey, backup.value}}));
     return Quantity{created.snapshot().size_bytes()};
   }
 

@@ -111,11 +111,11 @@ class TransferClient final : public TransferService {
   }
 
   Result<Transfer> check(const std::string& id, const RepositoryAccess& repository,
-                         const std::string& backup_id) override {
+                         const BackupId& backup_id) override {
     v1::StartCheckRequest message;
     message.set_id(id);
-    message.set_backup_id(backup_id);
-    message.set_list_backups(!backup_id.empty());
+    message.set_backup_id(backup_id.value);
+    message.set_list_backups(!backup_id.value.empty());
     set_repository(message, repository);
     auto last = call(&Stub::StartCheck, message);
     if (!last || has_ended(*last)) return last;

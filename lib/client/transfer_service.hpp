@@ -45,7 +45,7 @@ class TransferService {
   // `id`. If `backup_id` is not empty, also looks for that backup, without reading its data.
   [[nodiscard]] virtual Result<Transfer> check(const std::string& id,
                                                const RepositoryAccess& repository,
-                                               const std::string& backup_id = {}) = 0;
+                                               const BackupId& backup_id = {}) = 0;
 
   // Returns NotFound if lvmd does not know the transfer.
   [[nodiscard]] virtual Result<Transfer> get(const TransferName& name) = 0;

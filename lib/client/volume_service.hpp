@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/api/inventory.hpp"
@@ -13,6 +14,25 @@
 #include "lib/base/result.hpp"
 
 namespace lvmd::client {
+
+// A string with a meaning. Neither a plain string nor one with another meaning converts to it, so
+// the compiler refuses an argument in the wrong place. An empty one means that there is none.
+template <typename Meaning>
+struct Text {
+  Text() = default;
+  explicit Text(std::string text) : value(std::move(text)) {}
+
+  std::string value;
+};
+
+// "ro" or "rw".
+using AccessType = Text<struct AccessTypeMeaning>;
+using BackupId = Text<struct BackupIdMeaning>;
+// "NAMESPACE/NAME".
+using ClaimName = Text<struct ClaimNameMeaning>;
+using LvmTag = Text<struct LvmTagMeaning>;
+// Identifies the caller in an LVM tag of a volume.
+using OwnerId = Text<struct OwnerIdMeaning>;
 
 // An empty device class selects lvmd's default class.
 struct VolumeName {
@@ -71,14 +91,14 @@ class VolumeService {
   // for the attributes.
   [[nodiscard]] virtual Result<Quantity> create(const NewVolume& wanted) = 0;
 
-  // Like create(), for a snapshot of the volume `source`. `access_type` is "ro" or "rw". With
-  // the id of a `backup`, the snapshot is temporary, and the source may be thick [P-SNAP-16].
+  // Like create(), for a snapshot of the volume `source`. With the id of a `backup`, the
+  // snapshot is temporary, and the source may be thick [P-SNAP-16].
   [[nodiscard]] virtual Result<Quantity> create_snapshot(const VolumeName& volume,
                                                          const std::string& source,
-                                                         const std::string& access_type,
-                                                         Quantity size, const std::string& owner,
-                                                         const std::string& claim = {},
-                                                         const std::string& backup = {}) = 0;
+                                                         const AccessType& access_type,
+                                                         Quantity size, const OwnerId& owner,
+                                                         const ClaimName& claim = {},
+                                                         const BackupId& backup = {}) = 0;
   // Reverts the volume at most once for each `request_time` [P-REVERT-1, P-REVERT-2].
   [[nodiscard]] virtual Status revert(const VolumeName& volume, const std::string& snapshot,
                                       const std::string& request_time) = 0;

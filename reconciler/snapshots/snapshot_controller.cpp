@@ -77,7 +77,7 @@ Status SnapshotController::run(const FindBackup& /*step*/, const VolumeControlle
   ASSIGN_OR_RETURN(auto check, services_.transfers->check(object().uid,
                                                           {.location = snapshot.repository,
                                                            .settings = std::move(settings)},
-                                                          object().volume_id()));
+                                                          client::BackupId{object().volume_id()}));
   if (check.phase != TransferPhase::kSucceeded)
     return fail(Code::kUnavailable, "cannot list the backups in {}: {}", snapshot.repository,
                 check.error ? check.error->message : "the transfer was cancelled");

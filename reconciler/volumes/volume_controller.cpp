@@ -151,9 +151,10 @@ Status VolumeController::run(const Create& step) {
 
 template <>
 Status VolumeController::run(const CreateSnapshot& step) {
-  return after_create(service_.create_snapshot(name(), step.source, object().spec.access_type,
-                                               step.size, store_.owner(), annotated_claim(object()),
-                                               step.backup));
+  return after_create(service_.create_snapshot(
+      name(), step.source, client::AccessType{object().spec.access_type}, step.size,
+      client::OwnerId{store_.owner()}, client::ClaimName{annotated_claim(object())},
+      client::BackupId{step.backup}));
 }
 
 // [R-REVERT-1]

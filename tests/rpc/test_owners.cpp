@@ -68,8 +68,9 @@ TEST_CASE("a volume is created with its owner in one command [P-OWNER-2]", "[rpc
   Fixture fixture;
   REQUIRE(fixture.service->create({.volume = {"one", "thin"}, .size = {kExtent}, .owner = kOwner}));
   CHECK(fixture.listed().owner() == kOwner);
-  REQUIRE(fixture.service->create_snapshot({.name = "two", .device_class = "thin"}, "one", "ro",
-                                           {kExtent}, kOwner));
+  REQUIRE(fixture.service->create_snapshot({.name = "two", .device_class = "thin"}, "one",
+                                           client::AccessType{"ro"}, {kExtent},
+                                           client::OwnerId{kOwner}));
   CHECK(fixture.listed("two").owner() == kOwner);
   // One change each; TopoLVM's protocol does not show the owner.
   CHECK(fixture.node->worker("vg_thick").requests() == 2);
@@ -134,16 +135,18 @@ TEST_CASE("a volume keeps the claim of its creation, and copies do not inherit i
   const std::string longest = std::string(63, 's') + "/" + std::string(253, 'n');
   REQUIRE(fixture.service->create(
       {.volume = thin("one"), .size = {kExtent}, .owner = kOwner, .claim = longest}));
-  REQUIRE(
-      fixture.service->create_snapshot(thin("clone"), "one", "rw", {kExtent}, kOwner, "shop/copy"));
-  REQUIRE(fixture.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner));
+  REQUIRE(fixture.service->create_snapshot(thin("clone"), "one", client::AccessType{"rw"},
+                                           {kExtent}, client::OwnerId{kOwner},
+                                           client::ClaimName{"shop/copy"}));
+  REQUIRE(fixture.service->create_snapshot(thin("frozen"), "one", client::AccessType{"ro"},
+                                           {kExtent}, client::OwnerId{kOwner}));
   CHECK(fixture.node->worker("vg_thick").requests() == 3);
 
   CHECK(fixture.service->create({.volume = thin("one"), .size = {kExtent}, .owner = kOwner}));
   CHECK(fixture.service->create(
       {.volume = thin("one"), .size = {kExtent}, .owner = kOwner, .claim = "shop/other"}));
-  CHECK(fixture.service->create_snapshot(thin("frozen"), "one", "ro", {kExtent}, kOwner,
-                                         "shop/late"));
+  CHECK(fixture.service->create_snapshot(thin("frozen"), "one", client::AccessType{"ro"}, {kExtent},
+                                         client::OwnerId{kOwner}, client::ClaimName{"shop/late"}));
   CHECK(claim_of("one") == longest);
   CHECK(claim_of("clone") == "shop/copy");
   CHECK(claim_of("frozen") == "none");

@@ -63,13 +63,13 @@ TEST_CASE("a snapshot is requested with source, access type and size [R-SRC-3]",
   const auto service = client::make_lvmd_client(node->socket());
   REQUIRE(service->create({.volume = {"origin", "thin"}, .size = {kExtent}}));
   const client::VolumeName clone{.name = "clone", .device_class = "thin"};
-  CHECK(service->create_snapshot(clone, "origin", "rw", {2 * kExtent}, "") ==
+  CHECK(service->create_snapshot(clone, "origin", client::AccessType{"rw"}, {2 * kExtent}, {}) ==
         api::Quantity{2 * kExtent});
   const auto found = service->find(clone);
   REQUIRE(found.has_value());
   CHECK(*found == api::Quantity{2 * kExtent});
   const auto wrong = service->create_snapshot({.name = "other", .device_class = "thin"}, "nobody",
-                                              "ro", {kExtent}, "");
+                                              client::AccessType{"ro"}, {kExtent}, {});
   REQUIRE_FALSE(wrong);
   CHECK(wrong.error().reason == reason::kSourceNotFound);
 }

@@ -213,14 +213,14 @@ class FakeService : public client::VolumeService {
     return volumes[volume.name] = size;
   }
   Result<Quantity> create_snapshot(const client::VolumeName& volume, const std::string& source,
-                                   const std::string& access_type, Quantity size,
-                                   const std::string& owner, const std::string& claim,
-                                   const std::string& backup) override {
-    calls.push_back("snapshot " + volume.name + " of " + source + " " + access_type);
-    if (!backup.empty()) backups[volume.name] = backup;
+                                   const client::AccessType& access_type, Quantity size,
+                                   const client::OwnerId& owner, const client::ClaimName& claim,
+                                   const client::BackupId& backup) override {
+    calls.push_back("snapshot " + volume.name + " of " + source + " " + access_type.value);
+    if (!backup.value.empty()) backups[volume.name] = backup.value;
     if (error) return std::unexpected(*error);
-    owners[volume.name] = owner;
-    claims[volume.name] = claim;
+    owners[volume.name] = owner.value;
+    claims[volume.name] = claim.value;
     return volumes[volume.name] = size.value == 0 ? volumes.at(source) : size;
   }
   Status revert(const client::VolumeName& volume, const std::string& snapshot,

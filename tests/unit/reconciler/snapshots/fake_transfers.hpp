@@ -60,7 +60,7 @@ class FakeTransfers : public client::TransferService {
     return transfer;
   }
   Result<Transfer> check(const std::string& id, const client::RepositoryAccess& repository,
-                         const std::string& /*backup_id*/) override {
+                         const client::BackupId& /*backup_id*/) override {
     calls.push_back("check " + id + " at " + repository.location);
     used = repository;
     if (checks.empty()) return fail(Code::kUnavailable, "no more answers");
