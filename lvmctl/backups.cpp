@@ -77,9 +77,9 @@ void report_backup(const Options& options, const std::string& id, std::string_vi
 
 // LVM takes no snapshot of a thick volume while it moves the volume to another disk.
 Status take_temporary_snapshot(Daemon& daemon, const Volume& volume, const std::string& name,
-                               const std::string& backup_id) {
+                               const client::BackupId& backup_id) {
   for (bool has_waited = false; !has_deferred_signal(); has_waited = true) {
-    const Status taken = copy(daemon, volume, name, "ro", 0, backup_id);
+    const Status taken = copy(daemon, volume, name, client::AccessType{"ro"}, 0, {}, backup_id);
     if (taken || taken.error().reason != reason::kVolumeGroupLocked) return taken;
     if (!has_waited) note("waiting: " + taken.error().message);
     std::this_thread::sleep_for(std::chrono::seconds{5});
@@ -149,7 +149,7 @@ Status back_up(const Options& options) {
   if (needs_snapshot) {
     // udev does not read a volume that has a UUID as its name.
     source.name = new_uuid();
-    RETURN_IF_ERROR(take_temporary_snapshot(daemon, volume, source.name, id));
+    RETURN_IF_ERROR(take_temporary_snapshot(daemon, volume, source.name, client::BackupId{id}));
   }
   auto request = client::make_volume_request<v1::StartBackupRequest>(source);
   request.set_id(id);

@@ -311,7 +311,8 @@ Result<Step> plan_snapshot(Daemon& daemon, const v1::NodeStatus& node, const Vol
             .available_bytes() < lv.size_bytes)
       return Step{description, create(command)};
     return Step{description, [&daemon, &volume, name] {
-                  return copy(daemon, volume, name, "ro", 0, kRepairTag);
+                  return copy(daemon, volume, name, client::AccessType{"ro"}, 0,
+                              client::LvmTag{kRepairTag});
                 }};
   }
   // A repair rewrites only metadata.

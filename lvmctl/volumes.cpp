@@ -60,7 +60,8 @@ std::string expansion_command(const Volume& volume, const Mount& mount) {
   return mount.fs_type == "xfs" ? "xfs_growfs " + mount.target : "resize2fs " + volume.path();
 }
 
-Status copy_volume(const Options& options, const std::string& access_type, std::string_view what) {
+Status copy_volume(const Options& options, const client::AccessType& access_type,
+                   std::string_view what) {
   std::uint64_t size = 0;
   if (!options.size.empty()) {
     ASSIGN_OR_RETURN(size, parse_size("--size", options.size));
@@ -78,7 +79,7 @@ Status copy_volume(const Options& options, const std::string& access_type, std::
   if (find_volume(node, options.name, source.status.device_class()))
     return fail(Code::kAlreadyExists, "volume {} exists already: choose another name",
                 options.name);
-  RETURN_IF_ERROR(copy(daemon, source, options.name, access_type, size, ""));
+  RETURN_IF_ERROR(copy(daemon, source, options.name, access_type, size));
   return report(daemon, options, {options.name, source.status.device_class()},
                 fmt::format("Created {} {} of volume {}.", what, options.name, source.name()));
 }
@@ -130,8 +131,9 @@ Status check_name_for_raw_block(std::string_view name) {
 }
 
 Status copy(Daemon& daemon, const Volume& source, const std::string& name,
-            const std::string& access_type, std::uint64_t size_bytes, const std::string& backup) {
-  if (source.status.thin_pool().empty() && backup.empty())
+            const client::AccessType& access_type, std::uint64_t size_bytes,
+            const client::LvmTag& tag, const client::BackupId& backup) {
+  if (source.status.thin_pool().empty() && backup.value.empty())
     return fail(Code::kFailedPrecondition,
                 "volume {} is thick, and snapshots and clones need a volume of a thin "
                 "class: `lvmctl status` shows the classes",
@@ -139,15 +141,16 @@ Status copy(Daemon& daemon, const Volume& source, const std::string& name,
   auto request =
       make_volume_request<proto::CreateLVSnapshotRequest>({name, source.status.device_class()});
   request.set_source_volume(source.name());
-  request.set_access_type(access_type);
+  request.set_access_type(access_type.value);
   request.set_size_bytes(static_cast<std::int64_t>(size_bytes));
-  if (!backup.empty()) request.add_tags(std::string{kTemporaryTag} + backup);
+  if (!tag.value.empty()) request.add_tags(tag.value);
+  if (!backup.value.empty()) request.add_tags(std::string{kTemporaryTag} + backup.value);
   // lvmd waits longer for the flush of the source than one call does. A repeated call joins the
   // first.
   constexpr int kAttempts = 6;
   for (int attempt = 1;; ++attempt) {
     const auto copied = daemon.call<proto::LVService>(&LvStub::CreateLVSnapshot, request,
-                                                      {{client::kBackupKey, backup}});
+                                                      {{client::kBackupKey, backup.value}});
     if (copied) return {};
     if (copied.error().code != Code::kDeadlineExceeded || attempt == kAttempts)
       return std::unexpected(copied.error());
@@ -227,9 +230,13 @@ Status resize_volume(const Options& options) {
   return report(daemon, options, volume.key(), sentence);
 }
 
-Status snapshot_volume(const Options& options) { return copy_volume(options, "ro", "snapshot"); }
+Status snapshot_volume(const Options& options) {
+  return copy_volume(options, client::AccessType{"ro"}, "snapshot");
+}
 
-Status clone_volume(const Options& options) { return copy_volume(options, "rw", "clone"); }
+Status clone_volume(const Options& options) {
+  return copy_volume(options, client::AccessType{"rw"}, "clone");
+}
 
 Status revert_volume(const Options& options) {
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));

@@ -24,10 +24,11 @@ inline constexpr std::string_view kTemporaryTag = "lvmctl-backup=";
                             const client::VolumeName& volume, std::string_view sentence);
 
 // Creates a snapshot ("ro") or a clone ("rw") of a thin volume. A size of 0 is that of the source.
-// With the id of a `backup`, the snapshot is temporary, and the volume may be thick.
+// It gets the `tag`. With the id of a `backup`, the snapshot is temporary, so lvmd removes it
+// [P-SNAP-18], and the volume may be thick.
 [[nodiscard]] Status copy(Daemon& daemon, const Volume& source, const std::string& name,
-                          const std::string& access_type, std::uint64_t size_bytes,
-                          const std::string& backup);
+                          const client::AccessType& access_type, std::uint64_t size_bytes,
+                          const client::LvmTag& tag = {}, const client::BackupId& backup = {});
 
 [[nodiscard]] Status remove(Daemon& daemon, const client::VolumeName& volume);
 

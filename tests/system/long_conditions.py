@@ -164,6 +164,10 @@ def test_a_damaged_file_system_is_repaired(node: DiskHost, fs_type: str, device_
     command = node.advice("lvmctl repair") + " --key-file /root/key" * encrypted
     node.change(command)
     [snapshot] = node.volumes() - before
+    # lvmd would soon remove a snapshot that has the tag of a backup.
+    tags = node.shell(f"lvs --noheadings -o lv_tags vg/{snapshot}").replace(",", " ").split()
+    assert "lvmctl-repair" in tags
+    assert not [tag for tag in tags if tag.startswith(("lvmd.v1:backup=", "lvmctl-backup="))]
     assert node.shell(f"head -c 20M /dev/vg/{snapshot} | md5sum") == damaged
     node.ctl("status")
     start(claim)
