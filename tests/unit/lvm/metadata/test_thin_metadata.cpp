@@ -1,126 +1,177 @@
-#include <sys/mman.h>
-
+#include <algorithm>
 #include <map>
+#include <random>
+#include <set>
 #include <sstream>
+#include <tuple>
+#include <vector>
 
-#include "lib/base/files.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/lvm/metadata/thin_block.hpp"
 #include "lvmd/lvm/metadata/thin_metadata.hpp"
 #include "tests/catch_runner/catch.hpp"
+#include "tests/unit/lvm/metadata/thin_image.hpp"
 
 using namespace lvmd;
 
 namespace {
 
 using metadata::ThinBlock;
+using metadata::ThinImage;
 
+// A pool with 100 chunks and the volume 7.
 metadata::ThinPoolFacts facts() {
   return {.transaction_id = 1, .chunk_sectors = 128, .chunks = 100, .thin_ids = {7}};
 }
 
-// The metadata of a pool with 100 chunks and the volume 7.
-class ThinImage {
+Result<std::string> recover(const ThinImage& image) {
+  std::ostringstream xml;
+  RETURN_IF_ERROR(metadata::recover_thin_metadata(image.open().get(), facts(), xml));
+  return xml.str();
+}
+
+// The offset, the length, and whether the volume has the chunk.
+using ThinVisits = std::vector<std::tuple<std::uint64_t, std::uint64_t, bool>>;
+
+Result<ThinVisits> thin_chunks(const UniqueFd& fd, std::uint64_t id) {
+  ThinVisits visits;
+  RETURN_IF_ERROR(metadata::visit_thin_chunks(fd.get(), id, [&](auto offset, auto length) {
+    visits.emplace_back(offset, length, true);
+    return true;
+  }));
+  return visits;
+}
+
+Result<ThinVisits> thin_changes(const UniqueFd& fd, std::uint64_t base, std::uint64_t id) {
+  ThinVisits visits;
+  RETURN_IF_ERROR(metadata::visit_thin_changes(fd.get(), base, id, [&](auto... visit) {
+    visits.emplace_back(visit...);
+    return true;
+  }));
+  return visits;
+}
+
+// Commits the volumes 1 and 2, which have the same number of chunks.
+void publish_pair(ThinImage& image, std::uint64_t first_root, std::uint64_t second_root,
+                  std::uint64_t chunks, std::uint64_t chunk_sectors = 128) {
+  const auto roots = image.node(ThinImage::kLeaf, 8, {{1, first_root}, {2, second_root}});
+  image.publish(roots, image.node(ThinImage::kLeaf, 24, {{1, chunks}, {2, chunks}}), chunk_sectors);
+}
+
+// A pool of volumes that descend from each other. Each is a map, and also a B-tree in the image.
+class RandomThinPool {
  public:
-  using Entries = std::map<std::uint64_t, std::uint64_t>;
+  using Entries = ThinImage::Entries;
 
-  // These return the number of the new block.
-  std::uint64_t branch(const Entries& children) { return node(1, 8, children); }
-  std::uint64_t mappings(Entries chunks, std::uint64_t time = 0) {
-    for (auto& [offset, chunk] : chunks) chunk = (chunk << 24U) | time;
-    return node(2, 8, chunks);
-  }
-
-  void commit(std::uint64_t root, std::uint64_t chunks, std::uint64_t volume = 7) {
-    node(2, 8, {{volume, root}});
-    node(2, 24, {{volume, chunks}});
-  }
-
-  void commit_with_reserved_chunk(std::uint64_t root, std::uint64_t chunks) {
-    node(2, 8, {{7, root}, {metadata::kFirstReservedThinId, mappings({{0, 99}})}});
-    node(2, 24, {{7, chunks}, {metadata::kFirstReservedThinId, 1}});
-  }
-
-  // Returns a leaf of the data space map with one bitmap, which claims to have no free chunk.
-  std::uint64_t space_map(std::uint64_t key, const std::string& reference_counts) {
-    return node(2, 16, {{key, add(reference_counts, ThinBlock::kBitmap)}});
-  }
-
-  // Like space_map(), for the index of the metadata space map, with two bitmaps.
-  std::uint64_t index(const std::string& last_reference_counts) {
-    std::string entries;
-    put(entries, add("", ThinBlock::kBitmap), 16);
-    put(entries, add(last_reference_counts, ThinBlock::kBitmap), 16);
-    return add(entries, ThinBlock::kIndex);
-  }
-
-  // Writes a superblock with a number at each offset.
-  void superblock(const Entries& fields) {
-    std::string body;
-    for (const auto& [offset, value] : fields) {
-      body.resize(offset - 4);
-      put(body, value, 8);
+  explicit RandomThinPool(std::uint64_t seed) : random_(seed), image_(below(300)) {
+    const std::uint64_t span = std::uint64_t{4} << below(8);
+    const std::uint64_t first = below(2) << 33U;
+    std::uint64_t id = below(2);
+    for (std::uint64_t count = 2 + below(5); count > 0; --count, id += 2 + below(1000)) {
+      Entries volume;
+      if (!volumes.empty() && below(6) != 0)
+        volume = std::next(volumes.begin(), static_cast<long>(below(volumes.size())))->second;
+      else if (below(4) != 0)
+        for (std::uint64_t i = 0; i < span; ++i) volume[first + below(span)] = new_mapping();
+      for (std::uint64_t edits = below(6); edits > 0; --edits) {
+        const std::uint64_t begin = first + below(span);
+        edit(volume, begin, begin + 1 + below(below(4) == 0 ? span : 3));
+      }
+      volumes[id] = std::move(volume);
     }
-    bytes_.replace(0, 4096, with_checksum(body, ThinBlock::kSuperblock));
+    Entries roots;
+    Entries details;
+    for (const auto& [thin_id, volume] : volumes) {
+      // Other cuts give the same mappings in other leaves, as after a split or a merge.
+      if (below(5) == 0) cuts_ = random_();
+      std::size_t depth = 0;
+      roots[thin_id] = write_tree(volume, 8, fanout_, depth);
+      details[thin_id] = volume.size();
+      depths.insert(depth);
+    }
+    std::size_t unused = 0;
+    const auto root = write_tree(roots, 8, 2, unused);
+    image_.publish(root, write_tree(details, 24, 2, unused), chunk_bytes_ / 512);
   }
 
-  // Makes a commit without details the last one. It also has a device that LVM has removed.
-  void last_commit(std::uint64_t root) { superblock({{320, node(2, 8, {{3, root}, {7, root}})}}); }
+  [[nodiscard]] UniqueFd open() const { return image_.open(); }
 
-  [[nodiscard]] UniqueFd open() const {
-    UniqueFd fd{::memfd_create("metadata", MFD_CLOEXEC)};
-    REQUIRE(write_all(fd.get(), bytes_, "the metadata"));
-    return fd;
+  [[nodiscard]] ThinVisits difference(const Entries& base, const Entries& volume) const {
+    Entries all = base;
+    all.insert(volume.begin(), volume.end());
+    ThinVisits visits;
+    for (const auto& [chunk, mapping] : all)
+      if (!base.contains(chunk) || !volume.contains(chunk) ||
+          base.at(chunk) >> 24U != volume.at(chunk) >> 24U)
+        visits.emplace_back(chunk * chunk_bytes_, chunk_bytes_, volume.contains(chunk));
+    return visits;
   }
 
-  void damage(std::uint64_t block) { bytes_.at((block * 4096) + 4000) = 1; }
-
-  [[nodiscard]] Result<std::string> recover() const {
-    std::ostringstream xml;
-    RETURN_IF_ERROR(metadata::recover_thin_metadata(open().get(), facts(), xml));
-    return xml.str();
-  }
+  // The mappings of each thin id. A mapping has the pool's chunk above a time of 24 bits.
+  std::map<std::uint64_t, Entries> volumes;
+  std::set<std::size_t> depths;
+  std::size_t shared_leaves = 0;
+  std::size_t shared_branches = 0;
 
  private:
-  static void put(std::string& to, std::uint64_t value, std::size_t size) {
-    for (; size > 0; --size, value >>= 8U) to += static_cast<char>(value & 0xffU);
-  }
+  // The distributions of the standard library differ between its implementations.
+  std::uint64_t below(std::uint64_t limit) { return random_() % limit; }
+  std::uint64_t new_mapping() { return (next_data_++ << 24U) | below(3); }
 
-  std::uint64_t add(const std::string& content, std::uint32_t kind) {
-    const std::uint64_t block = bytes_.size() / 4096;
-    std::string header(4, '\0');
-    put(header, block, 8);
-    bytes_ += with_checksum(header + content, kind);
-    return block;
-  }
-
-  std::uint64_t node(std::uint64_t flags, std::size_t value_bytes, const Entries& entries) {
-    const std::uint64_t block = bytes_.size() / 4096;
-    std::string body;
-    put(body, flags, 4);
-    put(body, block, 8);
-    put(body, entries.size(), 4);
-    put(body, entries.size(), 4);
-    put(body, value_bytes, 8);
-    for (const auto& [key, value] : entries) put(body, key, 8);
-    for (const auto& [key, value] : entries) put(body, value, value_bytes);
-    bytes_ += with_checksum(body, 121107U);
-    return block;
-  }
-
-  static std::string with_checksum(std::string body, std::uint32_t kind) {
-    body.resize(4092);
-    std::uint32_t crc = ~0U;
-    for (const char c : body) {
-      crc ^= static_cast<unsigned char>(c);
-      for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1U) ^ ((crc & 1U) * 0x82f63b78U);
+  void edit(Entries& volume, std::uint64_t begin, std::uint64_t end) {
+    const std::uint64_t kind = below(5);
+    for (std::uint64_t chunk = begin; chunk < end; ++chunk) {
+      if (kind == 0 || kind == 1)
+        volume.erase(chunk);
+      else if (kind == 2 || !volume.contains(chunk))
+        volume[chunk] = new_mapping();
+      else  // This changes only the highest bit of the time, or only that of the pool's chunk.
+        volume[chunk] ^= std::uint64_t{1} << (kind == 3 ? 23U : 63U);
     }
-    std::string block;
-    put(block, crc ^ kind, 4);
-    return block + body;
   }
 
-  std::string bytes_ = std::string(4096, '\0');
+  // The keys decide where a node ends, so volumes get equal nodes where their mappings are equal.
+  std::uint64_t write_tree(Entries level, std::size_t value_bytes, std::uint64_t fanout,
+                           std::size_t& depth) {
+    for (depth = 1;; ++depth) {
+      std::vector<Entries> nodes(1);
+      for (const auto& entry : level) {
+        const std::uint64_t hash = ((entry.first + 1) * ((cuts_ * depth) | 1U)) >> 40U;
+        if (nodes.back().size() == 252 ||
+            (!nodes.back().empty() && depth < 6 && hash % fanout == 0))
+          nodes.emplace_back();
+        nodes.back().insert(entry);
+      }
+      level.clear();
+      std::uint64_t end = 0;
+      for (const Entries& node : nodes) {
+        const std::uint64_t block = write_node(depth == 1, depth == 1 ? value_bytes : 8, node);
+        if (nodes.size() == 1) return block;
+        // After a removal, the key in a parent can be lower than the first key of its leaf.
+        const std::uint64_t key = node.begin()->first;
+        level[depth == 1 && key % 2 == 0 ? end : key] = block;
+        end = node.rbegin()->first + 1;
+      }
+    }
+  }
+
+  // Most equal nodes are shared. The others are copies, as the kernel makes them before a change.
+  std::uint64_t write_node(bool is_leaf, std::size_t value_bytes, const Entries& entries) {
+    std::uint64_t& block = blocks_[{is_leaf, value_bytes, entries}];
+    if (block != 0 && below(10) != 0)
+      ++(is_leaf ? shared_leaves : shared_branches);
+    else
+      block = image_.node(is_leaf ? ThinImage::kLeaf : ThinImage::kBranch, value_bytes, entries);
+    return block;
+  }
+
+  std::mt19937_64 random_;
+  ThinImage image_;
+  std::uint64_t chunk_bytes_ = (1 + below(16)) << 16U;
+  std::uint64_t fanout_ = std::uint64_t{3} << (below(2) == 0 ? 0 : below(9));
+  std::uint64_t cuts_ = random_();
+  std::uint64_t next_data_ = 0;
+  std::map<std::tuple<bool, std::size_t, Entries>, std::uint64_t> blocks_;
 };
 
 }  // namespace
@@ -130,16 +181,16 @@ TEST_CASE("thin metadata: the newest intact commit is recovered", "[metadata][P-
   image.commit(image.mappings({{0, 10}, {1, 11}, {2, 12}}), 3);
   const std::uint64_t rewritten = image.mappings({{1, 50}}, 1);
   image.commit(image.branch({{0, image.mappings({{0, 10}})}, {1, rewritten}}), 2);
-  CHECK(image.recover().value().contains(R"(origin_begin="1" data_begin="50" length="1")"));
+  CHECK(recover(image).value().contains(R"(origin_begin="1" data_begin="50" length="1")"));
   image.damage(rewritten);
-  CHECK(image.recover().value().contains(R"(origin_begin="0" data_begin="10" length="3")"));
+  CHECK(recover(image).value().contains(R"(origin_begin="0" data_begin="10" length="3")"));
 }
 
 TEST_CASE("thin metadata: reserved chunks do not hide a commit", "[metadata][P-GROW-6]") {
   ThinImage image;
   image.commit(image.mappings({{0, 10}}), 1);
   image.commit_with_reserved_chunk(image.mappings({{0, 10}, {1, 11}}), 2);
-  const std::string xml = image.recover().value();
+  const std::string xml = recover(image).value();
   CHECK(xml.contains(R"(origin_begin="0" data_begin="10" length="2")"));
   CHECK_FALSE(xml.contains(R"(data_begin="99")"));
 }
@@ -160,7 +211,7 @@ TEST_CASE("thin metadata: an impossible commit is not recovered", "[metadata][P-
     }
     image.commit(root, 0);
   }
-  const auto recovered = image.recover();
+  const auto recovered = recover(image);
   REQUIRE_FALSE(recovered.has_value());
   CHECK(recovered.error().code == Code::kNotFound);
 }
@@ -169,7 +220,7 @@ TEST_CASE("thin metadata: intact mappings need no details", "[metadata][P-DISK-7
   ThinImage image;
   image.commit(image.mappings({{0, 10}}), 1);
   image.last_commit(image.mappings({{0, 10}, {1, 11}}));
-  CHECK(image.recover().value().contains(R"(origin_begin="0" data_begin="10" length="2")"));
+  CHECK(recover(image).value().contains(R"(origin_begin="0" data_begin="10" length="2")"));
 
   ThinImage repaired;
   const auto is_accepted = [&] {
@@ -202,4 +253,76 @@ TEST_CASE("thin metadata: the last bitmaps of a large pool are recounted", "[met
   CHECK(number(index, ThinBlock::kIndex, 40) == 16320 - 1);
   image.damage(last - 1);
   CHECK_FALSE(metadata::correct_space_maps(image.open().get()));
+}
+
+TEST_CASE("thin metadata: chunks and changes are those of a map",
+          "[metadata][P-XFER-28][P-MOVE-1]") {
+  std::set<std::size_t> depths;
+  std::size_t shared_leaves = 0;
+  std::size_t shared_branches = 0;
+  std::size_t empty_volumes = 0;
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    const RandomThinPool pool{seed};
+    const UniqueFd fd = pool.open();
+    for (const auto& [id, volume] : pool.volumes) {
+      CAPTURE(seed, id);
+      REQUIRE(thin_chunks(fd, id) == pool.difference({}, volume));
+      for (const auto& [base_id, base] : pool.volumes) {
+        CAPTURE(base_id);
+        REQUIRE(thin_changes(fd, base_id, id) == pool.difference(base, volume));
+      }
+      // No two ids are neighbours.
+      REQUIRE_FALSE(thin_chunks(fd, id + 1));
+      REQUIRE_FALSE(thin_changes(fd, id + 1, id));
+      REQUIRE_FALSE(thin_changes(fd, id, id - 1));
+      if (volume.empty()) ++empty_volumes;
+    }
+    depths.insert(pool.depths.begin(), pool.depths.end());
+    shared_leaves += pool.shared_leaves;
+    shared_branches += pool.shared_branches;
+  }
+  // The seeds must produce all of these shapes.
+  CHECK(std::ranges::includes(depths, std::set<std::size_t>{1, 2, 3, 4, 5}));
+  CHECK(shared_leaves > 1000);
+  CHECK(shared_branches > 100);
+  CHECK(empty_volumes > 5);
+}
+
+TEST_CASE("thin metadata: a visit is complete or fails", "[metadata][P-XFER-28][P-MOVE-1]") {
+  ThinImage image;
+  const auto first = image.mappings({{0, 10}});
+  const auto shared = image.mappings({{1, 11}});
+  const auto before = image.mappings({{2, 12}});
+  const auto after = image.mappings({{2, 13}});
+  const auto base = image.branch({{0, first}, {1, shared}, {2, before}});
+  const auto root = image.branch({{0, first}, {1, shared}, {2, after}});
+  publish_pair(image, base, root, 3);
+  const ThinVisits last_chunk{{2 * 65536, 65536, true}};
+  REQUIRE(thin_changes(image.open(), 1, 2) == last_chunk);
+  SECTION("the caller stops it") {
+    int calls = 0;
+    const auto stop = [&calls](auto...) { return ++calls < 0; };
+    CHECK_FALSE(metadata::visit_thin_chunks(image.open().get(), 2, stop));
+    CHECK_FALSE(metadata::visit_thin_changes(image.open().get(), 1, 2, stop));
+    CHECK(calls == 2);
+  }
+  SECTION("the changes do not need a shared leaf") {
+    image.damage(shared);
+    CHECK_FALSE(thin_chunks(image.open(), 2));
+    CHECK(thin_changes(image.open(), 1, 2) == last_chunk);
+  }
+  SECTION("any other block is damaged") {
+    for (const std::uint64_t block :
+         {std::uint64_t{0}, before, after, base, root, root + 1, root + 2}) {
+      CAPTURE(block);
+      ThinImage damaged = image;
+      damaged.damage(block);
+      CHECK(thin_chunks(damaged.open(), 2).has_value() == (block == before || block == base));
+      CHECK_FALSE(thin_changes(damaged.open(), 1, 2));
+    }
+  }
+  SECTION("a chunk is missing") {
+    publish_pair(image, base, root, 4);
+    CHECK_FALSE(thin_chunks(image.open(), 2));
+  }
 }
