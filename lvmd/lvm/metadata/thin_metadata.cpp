@@ -133,7 +133,10 @@ class ThinTrees {
           return std::nullopt;
         for (const auto& [key, child] : node->entries) children.push_back(child);
       }
-      level = std::move(children);
+      level = children;
+      // A tree has each node once. Otherwise a few blocks could cause millions of reads.
+      std::ranges::sort(children);
+      if (std::ranges::adjacent_find(children) != children.end()) break;
     }
     return std::nullopt;
   }
@@ -166,6 +169,11 @@ struct ThinVolume {
   std::uint64_t root = 0;
   std::uint64_t chunks = 0;
   std::uint64_t chunk_bytes = 0;
+
+  // False if the chunk would be empty, or if its end in bytes would overflow.
+  [[nodiscard]] bool can_have(std::uint64_t chunk) const {
+    return chunk_bytes != 0 && chunk < ~std::uint64_t{0} / chunk_bytes;
+  }
 };
 
 // Reads the last commit of a pool that may be in use.
@@ -218,7 +226,7 @@ class UnsharedMappings {
     if (entry_ == leaf_.entries.size()) return;
     chunk = leaf_.entries[entry_].first;
     data = leaf_.entries[entry_++].second >> kTimeBits;
-    is_damaged = is_damaged || (previous != kEnd && chunk <= previous);
+    is_damaged = is_damaged || chunk == kEnd || (previous != kEnd && chunk <= previous);
   }
 
   // The chunk of the volume, or kEnd, and the chunk of the pool that holds it.
@@ -316,7 +324,7 @@ Status visit_thin_chunks(int fd, std::uint64_t thin_id,
   const bool is_intact =
       trees.walk(volume->root, kWordBytes, [&](std::uint64_t chunk, std::uint64_t /*mapping*/) {
         ++count;
-        return chunk >= std::exchange(next, chunk + 1) &&
+        return chunk >= std::exchange(next, chunk + 1) && volume->can_have(chunk) &&
                visit(chunk * volume->chunk_bytes, volume->chunk_bytes);
       });
   return is_intact && count == volume->chunks ? Status{} : unreadable_mappings(thin_id);
@@ -336,6 +344,7 @@ Status visit_thin_changes(int fd, std::uint64_t base_id, std::uint64_t thin_id,
   while (!before.is_damaged && !after.is_damaged) {
     const std::uint64_t chunk = std::min(before.chunk, after.chunk);
     if (chunk == UnsharedMappings::kEnd) return {};
+    if (!volume->can_have(chunk)) break;
     if ((before.chunk != after.chunk || before.data != after.data) &&
         !visit(chunk * volume->chunk_bytes, volume->chunk_bytes, after.chunk == chunk))
       break;

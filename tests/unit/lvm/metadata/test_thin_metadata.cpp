@@ -326,3 +326,43 @@ TEST_CASE("thin metadata: a visit is complete or fails", "[metadata][P-XFER-28][
     CHECK_FALSE(thin_chunks(image.open(), 2));
   }
 }
+
+TEST_CASE("thin metadata: impossible mappings are not visited", "[metadata][P-XFER-28][P-MOVE-1]") {
+  ThinImage image;
+  const auto empty = image.mappings({});
+  const auto leaf = image.mappings({{5, 10}});
+  const auto check_refused = [&image] {
+    CHECK_FALSE(thin_chunks(image.open(), 2));
+    CHECK_FALSE(thin_changes(image.open(), 1, 2));
+    CHECK_FALSE(thin_changes(image.open(), 2, 1));
+  };
+  SECTION("a newer version") {
+    publish_pair(image, empty, leaf, 1);
+    image.forge(0, 40, 3);
+    check_refused();
+  }
+  SECTION("a chunk twice") {
+    publish_pair(image, empty, image.branch({{0, leaf}, {5, image.mappings({{5, 11}})}}), 2);
+    check_refused();
+  }
+  SECTION("a cycle") {
+    publish_pair(image, empty, image.branch({{0, leaf + 1}}), 0);
+    check_refused();
+  }
+  SECTION("chunks without a size") {
+    publish_pair(image, empty, leaf, 1, 0);
+    check_refused();
+  }
+  SECTION("a chunk that ends beyond 64 bits") {
+    publish_pair(image, empty, image.mappings({{(1ULL << 48U) - 1, 10}}), 1);
+    check_refused();
+  }
+  SECTION("the highest key") {
+    publish_pair(image, empty, image.mappings({{~0ULL, 10}}), 1);
+    check_refused();
+  }
+  SECTION("several paths to a leaf") {
+    publish_pair(image, empty, image.branch({{0, empty}, {1, empty}}), 0);
+    check_refused();
+  }
+}
