@@ -15,6 +15,7 @@ fuzz_deps = {
   'kubelet_target': [paths_dep],
   'restic_output': [mover_dep],
   'move_stream': [mover_dep],
+  'thin_mappings': [metadata_dep],
 }
 foreach name, deps : fuzz_deps
   executable(
