@@ -35,6 +35,7 @@ executable(
     'test_volumes.cpp',
     'test_csi_mounts.cpp',
     'test_csi_unmounts.cpp',
+    'test_thin_mappings.cpp',
   ),
   include_directories: root,
   implicit_include_directories: false,
