@@ -31,6 +31,7 @@ nav:
           - guides/storage-classes.md
           - guides/drain-node.md
           - guides/move-claims.md
+          - guides/move-recovery.md
           - guides/lost-node.md
           - guides/recover-cluster.md
           - guides/plain-manifests.md
@@ -86,6 +87,7 @@ nav:
           - internals/reconciler.md
           - internals/csi.md
           - internals/goals.md
+      - internals/moves.md
       - internals/modules.md
       - internals/extending.md
       - internals/releasing.md

@@ -179,7 +179,10 @@ std::string object_problem(const v1::VolumeStatus& status) {
   if (is_temporary(status)) return "it is the temporary snapshot of a backup or a move";
   if (status.retired()) return "it is the outdated copy of a volume that has moved";
   if (!status.sealed_by().empty())
-    return "a move has sealed it: unless the target is in use, run `lvmctl move --cancel --force`";
+    return fmt::format(
+        "a move has sealed it: unless its copy {} is in use, run `lvmctl move {} "
+        "--cancel --force`",
+        status.sealed_by(), status.name());
   if (!status.managed() ||
       !(status.owner().empty() || status.owner().starts_with(kKubeOwnerPrefix)))
     return "it belongs to the host or to a directory of manifests";

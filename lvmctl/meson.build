@@ -27,6 +27,7 @@ lvmctl = static_library(
   'lvm.cpp',
   'mirrors.cpp',
   'move.cpp',
+  'move_plan.cpp',
   'new_disk.cpp',
   'output.cpp',
   'placement.cpp',

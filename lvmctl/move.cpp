@@ -1,7 +1,7 @@
 // `lvmctl move` copies a volume to another class, and then exchanges the names of the two LVs.
 #include <fmt/format.h>
-#include <unistd.h>
 
+#include <algorithm>
 #include <thread>
 
 #include "lib/api/names.hpp"
@@ -10,6 +10,7 @@
 #include "lib/client/move_client.hpp"
 #include "lvmctl/commands.hpp"
 #include "lvmctl/features.hpp"
+#include "lvmctl/move_plan.hpp"
 #include "lvmctl/plan.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/volumes.hpp"
@@ -17,15 +18,15 @@
 namespace lvmd::ctl {
 namespace {
 
-using Seal = v1::UpdateMoveRequest;
+using client::EndStep;
 
-// The id is also the name of the target. It follows from the name of the volume (by FNV-1a), so
-// that a repeated command finds the target. This mapping must never change.
-std::string move_id(std::string_view name) {
+// The id of a move is also the name of its copy. It follows from the UUID of the source (by
+// FNV-1a), so that a repeated command finds the copy, and no other volume does.
+std::string move_id(std::string_view uuid) {
   std::uint64_t hash = 0xcbf29ce484222325U;
   std::string id;
   for (int half = 0; half < 2; ++half) {
-    for (const char c : fmt::format("move/{}/", name))
+    for (const char c : fmt::format("move/{}/", uuid))
       hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
     id += fmt::format("{:016x}", hash);
   }
@@ -33,247 +34,341 @@ std::string move_id(std::string_view name) {
   return id;
 }
 
+bool belongs_to_object(const Volume& volume) {
+  return !volume.status.claim().empty() || !volume.status.owner().empty();
+}
+
+// `lvmctl remove` takes a volume whose name is a UUID for that of a claim.
+std::string removal_of(const std::string& volume) {
+  const bool needs_force = is_uuid(volume.substr(volume.rfind('/') + 1));
+  return fmt::format("`lvmctl remove {}{}`", volume, needs_force ? " --force" : "");
+}
+
+// Returns the copies of volumes with this name that have not taken the name yet.
+std::vector<Volume> copies_of(const v1::NodeStatus& node, const std::string& name) {
+  std::vector<Volume> copies;
+  for (const auto& group : node.volume_groups())
+    for (const v1::VolumeStatus& volume : group.volumes())
+      if (volume.copy_of() == name && volume.copied_by() == volume.name())
+        copies.push_back({group.name(), volume});
+  return copies;
+}
+
+// Executes the steps of plan_local_move().
 class LocalMove {
  public:
-  LocalMove(Daemon& daemon, const client::VolumeName& source, const client::VolumeName& target,
-            std::uint64_t rate)
-      : source_(daemon.connection(), source, target.name),
-        target_(daemon.connection(), target, target.name),
-        name_(source.name),
-        rate_(rate) {}
+  LocalMove(Daemon& daemon, const Options& options, std::uint64_t rate, std::string name)
+      : daemon_(daemon), options_(options), rate_(rate), name_(std::move(name)) {}
 
-  // Returns when the target is complete.
-  Status copy() {
+  Status run() {
+    RETURN_IF_ERROR(find_volumes());
+    const bool is_first_attempt = !copy_;
+    MoveCommand command = options_.force ? MoveCommand::kForceCancel : MoveCommand::kCancel;
+    if (!options_.moves.cancels) command = MoveCommand::kMove;
+    // Set while the command undoes a move that was refused.
+    Status refusal;
     for (;;) {
-      ASSIGN_OR_RETURN(const auto target, target_.state());
-      if (target.complete()) return {};
-      const bool is_synced = target.checkpoint().rounds() >= client::kRoundsUntilSynced;
-      ASSIGN_OR_RETURN(const auto preview,
-                       source_.offer(client::MoveClient::request(target), false, rate_));
-      RETURN_IF_ERROR(client::check_fits(target, preview));
-      // A volume that is closed at the start needs no rounds.
-      if (!is_open_ || is_synced || !without_rounds_.empty()) RETURN_IF_ERROR(try_to_seal());
-      const auto now = std::chrono::steady_clock::now();
-      const bool is_due = now >= next_round_ || (!is_synced && without_rounds_.empty());
-      if (is_due) next_round_ = now + client::kRoundInterval;
-      ASSIGN_OR_RETURN(const auto offer,
-                       source_.offer(client::MoveClient::request(target), is_due, rate_));
-      if (is_due) without_rounds_ = offer.without_rounds();
-      if (offer.name().empty())
-        wait_for_close();
-      else
-        RETURN_IF_ERROR(copy_round(offer, target.checkpoint().rounds()));
+      RETURN_IF_ERROR(observe());
+      const LocalPlan plan = plan_local_move(command, observed_);
+      if (plan.step == LocalStep::kCancelled && !refusal) return refusal;
+      if (plan.step >= LocalStep::kRenameCopy) return end(plan.step);
+      const Status done = execute(plan);
+      if (done || is_expanded()) continue;
+      if (command != MoveCommand::kMove || !copy_) return done;
+      if (!is_first_attempt || !is_refusal(done.error()) || !observed_.source ||
+          observed_.source->retired())
+        return explain(done.error());
+      refusal = done;
+      command = MoveCommand::kCancel;
     }
   }
 
  private:
-  Status try_to_seal() {
-    const Status sealed = source_.set_seal(Seal::SEAL_SET);
-    is_open_ = !sealed && sealed.error().reason == reason::kVolumeInUse;
-    return is_open_ ? Status{} : sealed;
+  static bool is_refusal(const Error& error) {
+    if (error.reason == reason::kVolumeInUse) return false;
+    return error.code == Code::kFailedPrecondition || error.code == Code::kAlreadyExists ||
+           error.code == Code::kInvalidArgument || error.reason == reason::kBackupUnderWay;
   }
 
-  void wait_for_close() {
+  client::MoveClient client_of(const Volume& volume) {
+    return {daemon_.connection(), volume.key(), id_};
+  }
+
+  Status find_volumes() {
+    ASSIGN_OR_RETURN(const auto node, daemon_.status(/*with_volumes=*/true));
+    const auto source = find_volume(node, options_.volume, "");
+    std::vector<Volume> copies = copies_of(node, name_);
+    if (!source) {
+      if (source.error().code != Code::kNotFound || copies.empty())
+        return std::unexpected(source.error());
+      // The source was removed, or an earlier command has ended between the two renames.
+      std::ranges::partition(copies, [](const auto& one) { return one.status.restore().empty(); });
+      copy_ = copies.front();
+      id_ = copy_->name();
+      return {};
+    }
+    const v1::VolumeStatus& status = source->status;
+    id_ = status.sealed_by().empty() ? move_id(status.uuid()) : status.sealed_by();
+    if (const auto copy = find_volume(node, id_, ""); copy && !belongs_to_object(*copy))
+      copy_ = *copy;
+    source_ = *source;
+    observed_.is_foreign = !copy_ && id_ != move_id(status.uuid());
+    // The read-only snapshots of a reverted volume have its UUID.
+    if (options_.moves.cancels && (!copy_ || status.read_only()) && status.sealed_by().empty())
+      return fail(Code::kFailedPrecondition, "volume {} is not being moved by lvmctl", name_);
+    if (options_.moves.cancels) return {};
+    // A volume of this name in another volume group may still need its copy.
+    for (const Volume& other : copies)
+      if (other.name() != id_ && find_volume(node, name_, ""))
+        note(fmt::format("a copy of another volume {} stays: {} removes it", name_,
+                         removal_of(other.name())));
+    // An earlier command may have ended before it activated the volume.
+    if (!copy_ && status.sealed_by().empty() && status.copy_of() == name_ &&
+        status.device_class() == options_.device_class) {
+      id_ = status.copied_by();
+      copy_ = std::exchange(source_, std::nullopt);
+      return {};
+    }
+    return check_movable(node, *source);
+  }
+
+  Status check_movable(const v1::NodeStatus& node, const Volume& source) {
+    if (belongs_to_object(source))
+      return fail(Code::kFailedPrecondition,
+                  "volume {} belongs to a claim or a LogicalVolume object, which names its class: "
+                  "move a claim with a VolumeMove (docs/guides/move-claims.md)",
+                  name_);
+    if (!source.status.managed())
+      return fail(Code::kFailedPrecondition, "lvmd did not create {}, so it does not move it",
+                  source.path());
+    ASSIGN_OR_RETURN(const auto device_class, find_class(node, options_.device_class));
+    if (source.status.device_class() == device_class.name())
+      return fail(Code::kInvalidArgument, "volume {} is already in class {}", name_,
+                  device_class.name());
+    const bool is_read_only = source.status.sealed_by().empty() && source.status.read_only();
+    if (is_read_only || !source.status.restore().empty())
+      return fail(Code::kFailedPrecondition, "volume {} is {}, so it cannot move", name_,
+                  is_read_only ? "read-only" : "incomplete");
+    if (copy_ && copy_->status.device_class() != device_class.name())
+      return fail(Code::kFailedPrecondition,
+                  "volume {0} is being moved to class {1}: run `lvmctl move {0} --class {1}` or "
+                  "`lvmctl move {0} --cancel`",
+                  options_.volume, copy_->status.device_class());
+    return {};
+  }
+
+  Status observe() {
+    observed_.name = name_;
+    observed_.source = observed_.copy = std::nullopt;
+    if (source_) {
+      ASSIGN_OR_RETURN(observed_.source, client_of(*source_).state());
+      if (observed_.source->uuid() != source_->status.uuid())
+        return fail(Code::kAborted, "another volume has taken the name {}", name_);
+    }
+    if (copy_) {
+      ASSIGN_OR_RETURN(observed_.copy, client_of(*copy_).state());
+    }
+    return {};
+  }
+
+  // An expansion ends the running round.
+  bool is_expanded() {
+    const auto now = source_ ? client_of(*source_).find().value_or(std::nullopt) : std::nullopt;
+    return now && now->size_bytes() > observed_.source->size_bytes();
+  }
+
+  Status execute(const LocalPlan& plan) {
+    if (plan.step == LocalStep::kCreateCopy) return create_copy();
+    if (plan.step == LocalStep::kRound) return copy_round();
+    if (plan.step == LocalStep::kCopy) return client_of(*copy_).execute(plan.end);
+    if (plan.step == LocalStep::kRenameSource) return rename_source();
+    if (plan.step == LocalStep::kForceUnseal)
+      return client_of(*source_).set_seal(v1::UpdateMoveRequest::SEAL_FORCE_CLEAR);
+    if (plan.step == LocalStep::kSource) {
+      if (plan.end == EndStep::kRetire) RETURN_IF_ERROR(prepare_switch());
+      return client_of(*source_).execute(plan.end);
+    }
+    if (!options_.moves.cancels && observed_.copy->size_bytes() < observed_.source->size_bytes())
+      note("the volume was expanded, so the copy starts again");
+    RETURN_IF_ERROR(client_of(*copy_).discard());
+    copy_.reset();
+    return {};
+  }
+
+  Status create_copy() {
+    ASSIGN_OR_RETURN(source_, daemon_.volume(name_, source_->status.device_class()));
+    const v1::VolumeStatus& source = source_->status;
+    RETURN_IF_ERROR(check_rename(*source_, old_name_));
+    RETURN_IF_ERROR(daemon_.create({.volume = {id_, options_.device_class},
+                                    .size = {static_cast<std::int64_t>(source.size_bytes())},
+                                    .restore = id_,
+                                    .attributes = get_attributes(source),
+                                    .tags = {source.tags().begin(), source.tags().end()}}));
+    ASSIGN_OR_RETURN(copy_, daemon_.volume(id_, options_.device_class));
+    is_open_ = false;
+    return check_rename(*copy_, name_);
+  }
+
+  Status check_rename(const Volume& volume, const std::string& name) {
+    // The source will have given up its name.
+    if (name == name_ && volume.volume_group == source_->volume_group) return {};
+    return client_of(volume).rename(name, /*validate_only=*/true);
+  }
+
+  // Does all that can be refused, because the move cannot be cancelled afterwards.
+  Status prepare_switch() {
+    RETURN_IF_ERROR(check_rename(*source_, old_name_));
+    RETURN_IF_ERROR(check_rename(*copy_, name_));
+    ASSIGN_OR_RETURN(const auto now, daemon_.volume(name_, source_->status.device_class()));
+    ASSIGN_OR_RETURN(const auto limits, parse_io_limits("io_limits", now.status.io_limits()));
+    return limits.is_unlimited() ? Status{} : set_limits(daemon_, copy_->key(), limits);
+  }
+
+  Status rename_source() {
+    RETURN_IF_ERROR(client_of(*source_).rename(old_name_));
+    source_.reset();
+    has_renamed_ = true;
+    return {};
+  }
+
+  Status copy_round() {
+    client::MoveClient source = client_of(*source_);
+    const std::uint32_t rounds = observed_.copy->checkpoint().rounds();
+    const bool is_synced = rounds >= client::kRoundsUntilSynced || !without_rounds_.empty();
+    v1::RoundRequest request = client::MoveClient::request(*observed_.copy);
+    // A volume that is closed at the start needs no rounds.
+    request.set_synced(is_synced || !is_open_);
+    RETURN_IF_ERROR(
+        client::check_fits(*observed_.copy, client::plan_offer(*observed_.source, name_, request)));
+    const client::EndPlan plan = client::plan_source(
+        MoveAction::kSeal,
+        {.name = name_, .volume = observed_.source, .request = request, .is_idle = true});
+    if (plan.step == EndStep::kSeal) {
+      const Status sealed = source.execute(plan.step);
+      is_open_ = !sealed && sealed.error().reason == reason::kVolumeInUse;
+      if (!is_open_) return sealed;
+    }
+    const auto now = std::chrono::steady_clock::now();
+    const bool is_due = now >= next_round_ || !is_synced;
+    if (is_due) next_round_ = now + client::kRoundInterval;
+    ASSIGN_OR_RETURN(const auto offer, source.offer(request, is_due, rate_));
+    if (is_due) without_rounds_ = offer.without_rounds();
+    if (offer.name().empty()) return wait_for_close();
+
+    ProgressDisplay display;
+    const std::string step =
+        offer.last() ? "copying the closed volume" : fmt::format("copying round {}", rounds + 1);
+    const auto show = [&](const v1::Progress& progress) {
+      if (offer.last() || !is_synced)
+        display.update(step, progress.done_bytes(), progress.total_bytes());
+      return Status{};
+    };
+    return source.send(
+        offer, [] { return Status{}; },
+        [&](client::Channel& from) { return client_of(*copy_).receive(offer, rate_, from, show); });
+  }
+
+  Status wait_for_close() {
     if (!std::exchange(has_asked_, true))
       note(without_rounds_.empty()
                ? fmt::format(
                      "waiting: the copy is in sync. Run `lvmctl unmount {}` to complete the move",
-                     name_)
+                     options_.volume)
                : fmt::format("waiting: run `lvmctl unmount {}`. The copy takes place while the "
                              "volume is closed, because {}",
-                             name_, without_rounds_));
+                             options_.volume, without_rounds_));
     std::this_thread::sleep_for(std::chrono::seconds{1});
+    return {};
   }
 
-  Status copy_round(const v1::RoundOffer& offer, std::uint32_t rounds) {
-    ProgressDisplay display;
-    const bool is_shown = offer.last() || rounds < client::kRoundsUntilSynced;
-    const std::string step =
-        offer.last() ? "copying the closed volume" : fmt::format("copying round {}", rounds + 1);
-    return source_.send(
-        offer, [] { return Status{}; },
-        [&](client::Channel& from) {
-          return target_.receive(offer, rate_, from, [&](const v1::Progress& progress) {
-            if (is_shown) display.update(step, progress.done_bytes(), progress.total_bytes());
-            return Status{};
-          });
-        });
+  Failure explain(const Error& error) {
+    // The mover knows only that a write has failed.
+    const auto copy = client_of(*copy_).state();
+    const bool is_full = copy && !copy->pool_problem().empty();
+    const bool may_cancel = observed_.source && !observed_.source->retired();
+    return fail(
+        is_full ? Code::kResourceExhausted : error.code, "{} repeat the command{}",
+        is_full ? copy->pool_problem() + ": extend it and" : error.message + ";",
+        may_cancel ? fmt::format(", or run `lvmctl move {} --cancel`", options_.volume) : "");
   }
 
-  client::MoveClient source_;
-  client::MoveClient target_;
-  std::string name_;
-  std::uint64_t rate_;
+  Status end(LocalStep step) {
+    const std::string& volume = options_.volume;
+    if (step == LocalStep::kRenameCopy) return rename_copy();
+    if (step == LocalStep::kCancelled)
+      return report(daemon_, options_, source_->key(),
+                    fmt::format("Cancelled the move. Volume {} is writable.{}", name_,
+                                copy_ ? fmt::format(" Its copy {} stays.", id_) : ""));
+    const auto accept =
+        fmt::format(", and `lvmctl move {} --complete --force` makes it usable", id_);
+    if (step == LocalStep::kRefuseNoSource)
+      return fail(Code::kNotFound,
+                  "volume {} is lost, so its unfinished copy stays: {} removes it{}", name_,
+                  removal_of(id_), observed_.copy->data_time().empty() ? "" : accept);
+    if (step == LocalStep::kRefuseTooLate)
+      return fail(
+          Code::kFailedPrecondition,
+          "it is too late to cancel the move: run `lvmctl move {} --class {}` to complete it",
+          name_, copy_->status.device_class());
+    if (step == LocalStep::kRefuseCopyInUse)
+      return fail(
+          Code::kFailedPrecondition,
+          "the copy {1} has been usable, and may have writes that volume {0} lacks. To keep "
+          "the copy, run {4} and then `lvmctl move {2} --class {3}`. To keep "
+          "both, run `lvmctl move {0} --cancel --force`",
+          volume, id_, name_, copy_->status.device_class(), removal_of(volume));
+    return fail(Code::kFailedPrecondition,
+                "the other copy of volume {0} may be in use and newer: only if it is lost, run "
+                "`lvmctl move {0} --cancel --force`",
+                volume);
+  }
+
+  Status rename_copy() {
+    RETURN_IF_ERROR(client_of(*copy_).rename(name_));
+    const std::string& device_class = copy_->status.device_class();
+    std::string text = fmt::format("Moved volume {} to class {}", name_, device_class);
+    if (observed_.copy->accepted())
+      text += fmt::format(". It is the accepted copy of {}.", observed_.copy->data_time());
+    else if (has_renamed_)
+      text += fmt::format(", and verified it. {} removes the old copy.", removal_of(old_name_));
+    else
+      text += ", and verified it. `lvmctl list` shows the old copy with the state moved.";
+    return report(daemon_, options_, {name_, device_class}, text);
+  }
+
+  // udev reads every volume whose name is not a UUID.
+  static std::string old_name_of(const std::string& name) {
+    constexpr std::size_t kLongestPrefix = 32;
+    if (is_uuid(name)) return new_uuid();
+    return fmt::format("{}-old-{}", name.substr(0, kLongestPrefix), new_uuid().substr(0, 4));
+  }
+
+  Daemon& daemon_;
+  const Options& options_;
+  const std::uint64_t rate_;
+  const std::string name_;
+  const std::string old_name_ = old_name_of(name_);
+  std::string id_;
+  std::optional<Volume> source_;
+  std::optional<Volume> copy_;
+  LocalMoveObserved observed_;
   bool is_open_ = false;
   bool has_asked_ = false;
+  bool has_renamed_ = false;
   std::string without_rounds_;
   std::chrono::steady_clock::time_point next_round_{};
 };
 
-Status cancel_move(Daemon& daemon, const Options& options, const Volume& source,
-                   const std::optional<Volume>& target) {
-  const std::string own = move_id(source.name());
-  const std::string id = source.status.sealed_by().empty() ? own : source.status.sealed_by();
-  if (!options.force && (source.status.retired() || id != own))
-    return fail(
-        Code::kFailedPrecondition,
-        "the other copy of volume {} may be in use and newer: pass --force only if it is lost",
-        source.name());
-  if (!target && source.status.sealed_by().empty())
-    return fail(Code::kFailedPrecondition, "volume {} is not being moved by lvmctl", source.name());
-  if (target) RETURN_IF_ERROR(remove(daemon, target->key()));
-  client::MoveClient move{daemon.connection(), source.key(), id};
-  // An interrupted rename leaves the volume inactive.
-  if (source.status.retired()) RETURN_IF_ERROR(move.rename(source.name()));
-  RETURN_IF_ERROR(move.set_seal(Seal::SEAL_FORCE_CLEAR));
-  RETURN_IF_ERROR(move.remove_snapshots());
-  return report(daemon, options, source.key(),
-                fmt::format("Cancelled the move. Volume {} is writable.", source.name()));
-}
-
-Status complete_without_source(const Options& options) {
-  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
-  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
-  ASSIGN_OR_RETURN(const auto copy, find_volume(node, options.volume, ""));
+Status accept_copy(Daemon& daemon, const Options& options) {
+  ASSIGN_OR_RETURN(const auto copy, daemon.volume(options.volume, ""));
   if (copy.status.restore().empty())
     return fail(Code::kFailedPrecondition, "volume {} is not an incomplete copy", copy.name());
   client::MoveClient move{daemon.connection(), copy.key(), copy.status.restore()};
+  RETURN_IF_ERROR(move.accept());
   ASSIGN_OR_RETURN(const auto state, move.state());
-  if (state.checkpoint().rounds() == 0)
-    return fail(Code::kFailedPrecondition,
-                "no round of a move has filled volume {}, so it lacks data: restore a backup",
-                copy.name());
-  RETURN_IF_ERROR(move.complete_without_source());
-  // The checkpoint does not always show that the last round has begun.
   return report(daemon, options, copy.key(),
-                fmt::format("Volume {} is usable, but lacks the latest writes. If a round was "
-                            "interrupted, it mixes older and newer blocks: check its data.",
-                            copy.name()));
-}
-
-Result<client::VolumeName> prepare_target(Daemon& daemon, const v1::NodeStatus& node,
-                                          const Options& options, const Volume& source,
-                                          const std::optional<Volume>& existing) {
-  ASSIGN_OR_RETURN(const auto device_class, find_class(node, options.device_class));
-  client::VolumeName target{move_id(source.name()), device_class.name()};
-  if (source.status.device_class() == device_class.name())
-    return fail(Code::kInvalidArgument, "volume {} is already in class {}", source.name(),
-                device_class.name());
-  if (source.status.sealed_by() != target.name && source.status.read_only())
-    return fail(Code::kFailedPrecondition, "volume {} is read-only, so it cannot move",
-                source.name());
-  // LVM renames nothing then.
-  for (const auto& group : node.volume_groups())
-    for (const auto& disk : group.disks())
-      if (group.name() == source.volume_group && disk.device().empty())
-        return fail(Code::kUnavailable, "cannot move volume {} while {}", source.name(),
-                    disk.condition().message());
-  if (existing && existing->status.device_class() != device_class.name())
-    return fail(Code::kFailedPrecondition,
-                "volume {0} is being moved to class {1}: repeat that "
-                "command, or run `lvmctl move {0} --cancel`",
-                source.name(), existing->status.device_class());
-  if (existing) {
-    ASSIGN_OR_RETURN(const auto state,
-                     client::MoveClient{daemon.connection(), target, target.name}.state());
-    // The volume has been expanded, or has been writable since its last round began.
-    const bool is_outdated = existing->status.size_bytes() < source.status.size_bytes() ||
-                             (source.status.sealed_by().empty() &&
-                              (state.complete() || state.checkpoint().partial() == source.name()));
-    if (!is_outdated) return target;
-    RETURN_IF_ERROR(remove(daemon, target));
-  }
-  RETURN_IF_ERROR(
-      daemon.create({.volume = target,
-                     .size = {static_cast<std::int64_t>(source.status.size_bytes())},
-                     .restore = target.name,
-                     .attributes = get_attributes(source.status),
-                     .tags = {source.status.tags().begin(), source.status.tags().end()}}));
-  return target;
-}
-
-Result<Volume> find_again(Daemon& daemon, const client::VolumeName& volume) {
-  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
-  return find_volume(node, volume.name, volume.device_class);
-}
-
-// Undoes a move that the target has refused, and otherwise says how to go on.
-Failure explain(Daemon& daemon, const Volume& source, const client::VolumeName& target,
-                const Error& error, bool is_first_attempt) {
-  client::MoveClient move{daemon.connection(), source.key(), target.name};
-  if (is_first_attempt && error.code == Code::kFailedPrecondition && error.reason.empty() &&
-      remove(daemon, target) && move.set_seal(Seal::SEAL_CLEAR) && move.remove_snapshots())
-    return fail(error.code, "{}", error.message);
-  // The mover knows only that a write has failed.
-  const auto state = client::MoveClient{daemon.connection(), target, target.name}.state();
-  const bool is_full = state && !state->pool_problem().empty();
-  return fail(is_full ? Code::kResourceExhausted : error.code,
-              "{} repeat the command, or run `lvmctl move {} --cancel`",
-              is_full ? state->pool_problem() + ": extend it and" : error.message + ";",
-              source.name());
-}
-
-// Returns the complete target. The size and the limits of the source can change until its seal.
-Result<client::VolumeName> fill_target(Daemon& daemon, const v1::NodeStatus& node,
-                                       const Options& options, Volume source,
-                                       std::optional<Volume> existing, std::uint64_t rate) {
-  for (;;) {
-    ASSIGN_OR_RETURN(auto target, prepare_target(daemon, node, options, source, existing));
-    const Status copied = LocalMove{daemon, source.key(), target, rate}.copy();
-    const auto now = find_again(daemon, source.key());
-    if (copied) {
-      RETURN_IF_ERROR(now);
-      ASSIGN_OR_RETURN(const auto limits, parse_io_limits("io_limits", now->status.io_limits()));
-      if (!limits.is_unlimited()) RETURN_IF_ERROR(set_limits(daemon, target, limits));
-      return target;
-    }
-    if (!now || now->status.size_bytes() <= source.status.size_bytes())
-      return explain(daemon, source, target, copied.error(), !existing);
-    note("the volume was expanded, so the copy starts again");
-    source = *now;
-    ASSIGN_OR_RETURN(existing, find_again(daemon, target));
-  }
-}
-
-// Returns the new name of the source.
-Result<std::string> retire(Daemon& daemon, const Volume& source, const std::string& id) {
-  client::MoveClient move{daemon.connection(), source.key(), id};
-  RETURN_IF_ERROR(move.set_seal(Seal::SEAL_RETIRE));
-  RETURN_IF_ERROR(move.remove_snapshots());
-  // udev reads every volume whose name is not a UUID.
-  constexpr std::size_t kLongestPrefix = 32;
-  std::string name = new_uuid();
-  if (!is_uuid(source.name()))
-    name = fmt::format("{}-old-{}", source.name().substr(0, kLongestPrefix), name.substr(0, 4));
-  RETURN_IF_ERROR(move.rename(name));
-  return name;
-}
-
-Status complete_move(Daemon& daemon, const Options& options, const client::VolumeName& target,
-                     const std::string& name, const std::string& old_name) {
-  RETURN_IF_ERROR(client::MoveClient{daemon.connection(), target, move_id(name)}.rename(name));
-  return report(
-      daemon, options, {name, target.device_class},
-      fmt::format("Moved volume {} to class {}, and verified it. {}", name, target.device_class,
-                  old_name.empty()
-                      ? "`lvmctl list` shows the old copy with the state moved."
-                      : fmt::format("`lvmctl remove {}` removes the old copy.", old_name)));
-}
-
-// The source was removed, or an earlier command has ended between the two renames.
-Status end_without_source(Daemon& daemon, const Options& options, const Volume& target,
-                          const std::string& name) {
-  const bool is_complete = target.status.restore().empty();
-  if (is_complete && !options.moves.cancels)
-    return complete_move(daemon, options, target.key(), name, "");
-  if (is_complete)
-    return fail(Code::kFailedPrecondition,
-                "it is too late to cancel the move: run `lvmctl move {} --class {}` to complete it",
-                name, target.status.device_class());
-  return fail(Code::kNotFound,
-              "there is no volume {0}: `lvmctl remove {1}` removes its incomplete copy, and "
-              "`lvmctl move {1} --complete --force` makes that usable",
-              name, target.name());
+                fmt::format("Volume {} is usable. It has the data of {}, and no later writes.",
+                            copy.name(), state.data_time()));
 }
 
 }  // namespace
@@ -288,50 +383,18 @@ Result<std::uint64_t> parse_rate_limit(const std::string& text) {
 }
 
 Status move_volume(const Options& options) {
-  if (options.moves.completes) return complete_without_source(options);
-  if (options.device_class.empty() && !options.moves.cancels)
+  if (options.device_class.empty() && !options.moves.cancels && !options.moves.completes)
     return fail(Code::kInvalidArgument, "--class is required: see `lvmctl move --help`");
   ASSIGN_OR_RETURN(const auto rate, parse_rate_limit(options.moves.rate_limit));
   const std::string name = options.volume.substr(options.volume.rfind('/') + 1);
-  const std::string id = move_id(name);
-  const auto lock = lock_host("move-" + id);
+  const auto lock = lock_host("move-" + move_id(name));
   if (!lock && lock.error().code == Code::kUnavailable)
     return fail(Code::kUnavailable,
                 "another `lvmctl move {}` is running: stop it, or wait for its end", name);
   RETURN_IF_ERROR(lock);
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
-  ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
-  std::optional<Volume> target;
-  if (auto found = find_volume(node, id, "")) target = *std::move(found);
-  const auto source = find_volume(node, options.volume, "");
-  if (!source && source.error().code == Code::kNotFound && target)
-    return end_without_source(daemon, options, *target, name);
-  RETURN_IF_ERROR(source);
-  // The id must name one volume of the host.
-  if (!find_volume(node, name, "") && (target || !options.moves.cancels))
-    return fail(Code::kFailedPrecondition,
-                "several volume groups have a volume {}: rename one with lvrename", name);
-  if (options.moves.cancels) return cancel_move(daemon, options, *source, target);
-  if (!source->status.claim().empty() || !source->status.owner().empty())
-    return fail(Code::kFailedPrecondition,
-                "volume {} belongs to a claim or a LogicalVolume object, which names its class: "
-                "move a claim with a VolumeMove (docs/guides/move-claims.md)",
-                source->name());
-  if (!source->status.managed())
-    return fail(Code::kFailedPrecondition, "lvmd did not create {}, so it does not move it",
-                source->path());
-
-  const auto state = client::MoveClient{daemon.connection(), source->key(), id}.state();
-  if (!state && state.error().code == Code::kUnimplemented)
-    return fail(Code::kFailedPrecondition, "the running lvmd is too old for moves: restart it");
-  // An earlier command may have ended before it activated the volume.
-  if (state && state->complete() && !state->sealed() && !target &&
-      source->status.device_class() == options.device_class)
-    return complete_move(daemon, options, source->key(), name, "");
-
-  ASSIGN_OR_RETURN(const auto copy, fill_target(daemon, node, options, *source, target, rate));
-  ASSIGN_OR_RETURN(const auto old_name, retire(daemon, *source, id));
-  return complete_move(daemon, options, copy, name, old_name);
+  if (options.moves.completes) return accept_copy(daemon, options);
+  return LocalMove{daemon, options, rate, name}.run();
 }
 
 }  // namespace lvmd::ctl

@@ -69,7 +69,7 @@ Status run(const Options& options, const sigset_t& signals) {
   ASSIGN_OR_RETURN(const auto access, access_of(options));
   const Driver& driver = options.controller.driver;
   ASSIGN_OR_RETURN(auto stop_moves, kube::StopSignal::open());
-  MoveRunner moves{access, driver, std::move(stop_moves)};
+  MoveRunner moves{access, std::move(stop_moves)};
   ASSIGN_OR_RETURN(const auto store,
                    controller::open_object_store(access, driver, [&moves](const std::string& name) {
                      moves.volume_changed(name);

@@ -1,11 +1,11 @@
 controller_moves_deps = [controller_kube_dep]
 controller_moves = static_library(
   'controller_moves',
-  'admission.cpp',
+  'claim_plan.cpp',
+  'ends.cpp',
   'move_pass.cpp',
-  'move_requests.cpp',
   'move_runner.cpp',
-  'switching.cpp',
+  'plan.cpp',
   'volume_move.cpp',
   dependencies: controller_moves_deps,
   kwargs: module_options,

@@ -4,326 +4,365 @@
 
 #include <algorithm>
 
-#include "csi_controller/service/waiter.hpp"
+#include "csi_controller/kube/object_requests.hpp"
+#include "csi_controller/moves/ends.hpp"
+#include "csi_controller/service/changes.hpp"
+#include "csi_controller/service/placement.hpp"
 #include "lib/api/backoff.hpp"
-#include "lib/api/text_limit.hpp"
 #include "lib/base/log.hpp"
 #include "lib/kube/json_member.hpp"
+#include "lib/kube/kube_api.hpp"
+#include "lib/kube/object_json.hpp"
 
 namespace lvmd::controller {
-namespace {
-
-// Claims and Nodes are not watched.
-constexpr std::chrono::seconds kMoveResync{10};
-
-std::string format_time_left(std::uint64_t seconds) {
-  if (seconds < 120) return fmt::format("{}s", seconds);
-  if (seconds < 7200) return fmt::format("{}m", seconds / 60);
-  return fmt::format("{}h{}m", seconds / 3600, seconds / 60 % 60);
-}
-
-const char* describe_round(std::uint64_t rounds) {
-  if (rounds == 0) return "copying the data";
-  return rounds == 1 ? "verifying the copy" : "copying the recent writes";
-}
-
-bool is_synced(const MoveStatus& target) {
-  return target.state == MoveState::kSynced || target.state == MoveState::kComplete;
-}
-
-}  // namespace
 
 using kube::member;
 using kube::string_member;
 using nlohmann::json;
 
-bool MovePass::Ends::is_published() const {
-  return source && source->status.csi && source->status.csi->publications > 0;
+namespace {
+
+// Claims, pods and Nodes are not watched.
+constexpr std::chrono::seconds kMoveResync{10};
+
+std::string move_path(const std::string& name) {
+  return fmt::format("{}/{}", kVolumeMovesPath, kube::percent_encode(name));
 }
 
-bool MovePass::Ends::is_linked() const {
-  return source && source->spec.move_to && source->spec.move_to->name == volume.target;
+std::string volume_path(const std::string& name) {
+  return fmt::format("{}/{}", kPersistentVolumesPath, kube::percent_encode(name));
 }
 
-bool MovePass::Ends::is_complete() const {
-  return has_target() && of_target().state == MoveState::kComplete;
+// Another replica has made the same change, or somebody else has written the object.
+bool is_conflict(Code code) {
+  return code == Code::kAborted || code == Code::kAlreadyExists || code == Code::kNotFound ||
+         code == Code::kCancelled;
 }
 
-MoveStatus MovePass::Ends::of_source() const {
-  return is_linked() ? move_status(*source, source->spec.move_to->volume_id) : MoveStatus{};
+template <typename Value>
+Status without_value(const Result<Value>& result) {
+  RETURN_IF_ERROR(result);
+  return {};
 }
 
-MoveStatus MovePass::Ends::of_target() const {
-  return target ? move_status(*target, target->volume_id()) : MoveStatus{};
-}
+}  // namespace
 
 std::optional<std::chrono::milliseconds> MovePass::run(const std::string& name) {
-  const auto object = find(move_path(name));
-  if (!object) return kMoveResync;
-  if (object->is_null()) return std::nullopt;
-  move_ = volume_move_from(*object);
-  const VolumeMoveStatus before = status_;
-  if (!is_final(before.phase)) next_ = kMoveResync;
-  const Status done = step();
-  const Code code = done ? Code::kOk : done.error().code;
-  // Another replica has made the same change, or a node has written its status.
-  if (code == Code::kAborted || code == Code::kAlreadyExists || code == Code::kCancelled)
+  Status done = observe(name);
+  if (!done && done.error().code == Code::kNotFound) return std::nullopt;
+  // The limit lets other moves pass if something keeps undoing a write.
+  constexpr std::size_t kWritesOfClaim = 32;
+  for (std::size_t left = kWritesOfClaim * move_.claims.size(); done && left > 0; --left) {
+    const MovePlan next = plan();
+    if (next.write == Write::kNone) return next_pass(next);
+    done = execute(next);
+  }
+  if (done || is_conflict(done.error().code))
     return retry_after(1, random_jitter(), {.first = std::chrono::milliseconds{100}});
-  if (!done && !next_) next_ = kMoveResync;
-  if (!done && is_final(before.phase)) {
-    log::debug(fmt::format("VolumeMove {}: {}", name, done.error().message));
-    return next_;
-  }
-  if (!done) status_.message = truncate_text(done.error().message);
-  if ((code == Code::kFailedPrecondition || code == Code::kInvalidArgument) &&
-      before.phase <= MovePhase::kSealed) {
-    status_.failure = status_.message;
-    status_.phase = MovePhase::kCancelling;
-  }
-  const Status saved = save(before);
-  if (saved || saved.error().code == Code::kNotFound) return next_;
-  if (saved.error().code != Code::kAborted)
-    log::warning(
-        fmt::format("cannot write the status of VolumeMove {}: {}", name, describe(saved.error())));
-  return kFirstRetry;
+  log::warning(fmt::format("VolumeMove {}: {}", name, describe(done.error())));
+  return kMoveResync;
 }
 
-Status MovePass::step() {
-  const bool cancels = move_.cancels || move_.is_being_deleted;
-  if (status_.phase == MovePhase::kPending && !cancels) return admit();
-  RETURN_IF_ERROR(observe());
-  if (status_.phase == MovePhase::kDone) return release_sources();
-  if (status_.phase == MovePhase::kSwitching) return finish_switch();
-  if (!is_final(status_.phase) && must_switch()) return begin_switch();
-  // A slow replica can still create a target after the other has cancelled the move.
-  if (status_.phase >= MovePhase::kCancelling) return cancel();
-  if (!cancels) return copy();
-  status_.phase = MovePhase::kCancelling;
-  status_.message = "removing the copies";
+std::optional<std::chrono::milliseconds> MovePass::next_pass(const MovePlan& plan) const {
+  const VolumeMoveStatus& status = move_.status;
+  if (is_final(status.phase) && std::ranges::all_of(plan.claims, &ClaimPlan::is_released))
+    return std::nullopt;
+  if (is_final(status.phase) && !move_.is_being_deleted) return std::chrono::minutes{1};
+  // A pod waits until Kubernetes has bound its claim again.
+  const bool is_recent = to_timestamp(std::chrono::system_clock::now() - std::chrono::minutes{1}) <
+                         status.last_progress_time;
+  const bool is_binding = std::ranges::any_of(
+      status.volumes, [](const MovedVolume& one) { return !one.replacement.is_null(); });
+  return is_recent && is_binding ? std::chrono::milliseconds{200} : kMoveResync;
+}
+
+MovePlan MovePass::plan() const {
+  return plan_move(move_, claims_, to_timestamp(std::chrono::system_clock::now()));
+}
+
+Status MovePass::observe(const std::string& name) {
+  ASSIGN_OR_RETURN(const auto object, find(move_path(name)));
+  if (object.is_null()) return fail(Code::kNotFound, "it was deleted");
+  move_ = volume_move_from(object);
+  return observe_claims();
+}
+
+Status MovePass::observe_claims() {
+  claims_.clear();
+  for (const MovedVolume& record : move_.status.volumes) claims_.push_back({.record = record});
+  if (move_.status.phase == MovePhase::kPending) {
+    claims_.clear();
+    for (const std::string& claim : move_.claims) claims_.push_back({.record = {.claim = claim}});
+  }
+  for (ClaimObserved& seen : claims_) RETURN_IF_ERROR(observe_claim(seen));
   return {};
 }
 
-Status MovePass::observe() {
-  for (MovedVolume& volume : status_.volumes) {
-    Ends& ends = ends_.emplace_back(Ends{.volume = volume});
-    ASSIGN_OR_RETURN(ends.source, find_object(volume.source));
-    if (ends.source && ends.source->volume_id() != volume.source_id) ends.source.reset();
-    ASSIGN_OR_RETURN(ends.target, find_object(volume.target));
-    if (ends.target && ends.target->spec.move_from != volume.source) ends.target.reset();
-    ASSIGN_OR_RETURN(const auto claim, find(claim_path(volume.claim)));
-    ends.has_claim = string_member(member(claim, "spec"), "volumeName") == volume.persistent_volume;
-    ends.is_source_lost = !ends.source || ends.of_source().state == MoveState::kLost;
-    if (!ends.is_source_lost && !store_.nodes().find(volume.source_node)) {
-      ASSIGN_OR_RETURN(const bool exists, store_.node_exists(volume.source_node));
-      ends.is_source_lost = !exists;
-    }
+// The simulation relies on this order of the reads.
+Status MovePass::observe_claim(ClaimObserved& seen) {
+  const MovedVolume& record = seen.record;
+  if (record.phase == MovePhase::kPending) RETURN_IF_ERROR(observe_candidate(seen));
+  if (record.source.empty()) return {};
+  ASSIGN_OR_RETURN(seen.source, find_object(record.source));
+  ASSIGN_OR_RETURN(seen.target, find_object(record.target));
+  ASSIGN_OR_RETURN(const auto volume, find(volume_path(record.persistent_volume)));
+  seen.volume = persistent_volume_from(volume);
+  ASSIGN_OR_RETURN(const auto claim, find(claim_path(record.claim)));
+  seen.claim = claim_from(claim);
+  if (!store_.nodes().find(record.source_node)) {
+    ASSIGN_OR_RETURN(seen.has_source_node, store_.node_exists(record.source_node));
   }
-  return {};
-}
-
-Status MovePass::ensure_target(Ends& ends) {
-  const auto refuse = [&ends](std::string_view why) {
-    return fail(Code::kFailedPrecondition, "claim {}: {}", ends.volume.claim, why);
-  };
-  if (!ends.has_claim) return refuse("it was deleted");
-  if (!ends.source || ends.source->removal_wanted) return refuse("its LogicalVolume was deleted");
-  if (ends.source->spec.move_to && !ends.is_linked())
-    return refuse(
-        fmt::format("VolumeMove {} is moving it", ends.source->spec.move_to->volume_move));
-  if (!ends.target && !ends.is_linked()) RETURN_IF_ERROR(create_target(ends));
-  if (!ends.has_target()) return refuse("the LogicalVolume of its copy was deleted");
-  if (const auto created = creation_outcome(*ends.target);
-      created && !*created && created->error().code != Code::kUnavailable)
-    return refuse(created->error().message);
-  if (const MoveStatus target = ends.of_target(); target.state == MoveState::kRefused)
-    return refuse(target.message);
-  return {};
-}
-
-// A claim can be expanded until its source is linked.
-Status MovePass::follow_expansion(const Ends& ends) {
-  if (ends.is_linked()) return {};
-  const Quantity size = size_of(*ends.source);
-  if (parse_quantity(ends.source->spec.size).value_or(Quantity{}) > size)
-    return fail(Code::kUnavailable, "claim {}: waiting for the end of its expansion",
-                ends.volume.claim);
-  const RequestOutcome expanded = expansion_outcome(*ends.target, size, {});
-  if (expanded && *expanded) return {};
-  if (parse_quantity(ends.target->spec.size).value_or(Quantity{}) < size)
-    RETURN_IF_ERROR(
-        store_.set_size(*ends.target, size, to_timestamp(std::chrono::system_clock::now())));
-  else if (expanded && expanded->error().code == Code::kOutOfRange)
-    return fail(Code::kFailedPrecondition, "claim {}: {}", ends.volume.claim,
-                expanded->error().message);
-  return fail(Code::kUnavailable, "claim {}: waiting for node {} to expand the target",
-              ends.volume.claim, move_.target_node);
-}
-
-Status MovePass::copy() {
-  for (Ends& ends : ends_) RETURN_IF_ERROR(ensure_target(ends));
-  // Nothing is copied before all targets exist.
-  for (const Ends& ends : ends_)
-    if (!has_volume(*ends.target))
-      return fail(Code::kUnavailable, "claim {}: waiting for node {} to create the target",
-                  ends.volume.claim, move_.target_node);
-  for (const Ends& ends : ends_) RETURN_IF_ERROR(follow_expansion(ends));
-  // The status tells the kind of downtime before it can begin. A seal would also be useless while
-  // a pod still has one of the claims.
-  const bool may_seal =
-      status_.phase >= MovePhase::kSynced && std::ranges::none_of(ends_, &Ends::is_published);
-  for (Ends& ends : ends_) {
-    RETURN_IF_ERROR(direct(ends, may_seal ? MoveAction::kSeal : MoveAction::kSync));
-    if (const std::string& limits = ends.source->spec.io_limits;
-        ends.target->spec.io_limits != limits)
-      RETURN_IF_ERROR(store_.set_io_limits(*ends.target, limits));
-  }
-  if (std::ranges::all_of(ends_, [](const Ends& ends) {
-        return ends.is_complete() && ends.of_source().state == MoveState::kSealed;
-      }))
-    return begin_switch();
-  describe_copy();
-  return {};
-}
-
-// The action never decreases, so a slow replica undoes nothing.
-Status MovePass::direct(Ends& ends, MoveAction action) {
-  if (!ends.source || (ends.source->spec.move_to ? !ends.is_linked() : !ends.has_target()))
+  if (!seen.volume || seen.volume->handle.empty() || seen.volume->handle == record.source_id)
     return {};
-  MoveTo to = ends.source->spec.move_to ? *ends.source->spec.move_to
-                                        : MoveTo{.name = ends.volume.target,
-                                                 .volume_id = ends.target->volume_id(),
-                                                 .volume_move = move_.name};
-  to.action = std::max(to.action, action);
-  to.bytes_per_second = move_.bytes_per_second;
-  return set_move_to(*ends.source, to);
+  if (seen.volume->handle == record.target_id) {
+    // The pod waits for the binding, so nothing else may delay that.
+    if (!seen.claim || !seen.claim->is_bound || !seen.volume->postponed_policy.empty()) return {};
+    if (const Status listed = observe_pods(seen); !listed) seen.error = listed.error();
+    return {};
+  }
+  const auto successor = find_volume(store_, seen.volume->handle);
+  if (successor) seen.successor = *successor;
+  return successor || successor.error().code == Code::kNotFound ? Status{}
+                                                                : without_value(successor);
 }
 
-std::string MovePass::first_problem() const {
-  for (const Ends& ends : ends_) {
-    std::vector<std::string> problems;
-    for (const auto& [node, end] : {std::pair{ends.volume.source_node, ends.of_source()},
-                                    {move_.target_node, ends.of_target()}})
-      if (!end.message.empty()) problems.push_back(fmt::format("node {}: {}", node, end.message));
-    if (!problems.empty())
-      return fmt::format("claim {}: {}", ends.volume.claim, fmt::join(problems, "; "));
+// Leaves the record without a source if the claim has no volume of this driver.
+Status MovePass::observe_candidate(ClaimObserved& seen) {
+  MovedVolume& record = seen.record = {.claim = seen.record.claim};
+  ASSIGN_OR_RETURN(const auto claim, find(claim_path(record.claim)));
+  seen.claim = claim_from(claim);
+  if (!seen.claim || !seen.claim->is_bound) return {};
+  const std::string& name = seen.claim->volume_name;
+  const auto bound = store_.read_persistent_volume(name);
+  if (bound && bound->handle.empty()) return {};
+  const CallLimit limit{.deadline = std::chrono::steady_clock::now() + std::chrono::seconds{2}};
+  const auto source =
+      bound ? require_volume(store_, bound->handle, limit) : std::unexpected(bound.error());
+  if (!source) {
+    seen.error = source.error();
+    return {};
+  }
+  record = record_for(move_, record.claim, *seen.claim, *source);
+  seen.unfit = why_unfit(*source);
+  // The move that has brought the volume here may still wait for its old node.
+  auto to = source->spec.move_to;
+  if (!to && !source->spec.move_from.empty()) {
+    ASSIGN_OR_RETURN(const auto old, find_object(source->spec.move_from));
+    if (old) to = old->spec.move_to;
+  }
+  if (!to || to->volume_move.empty() || to->volume_move == move_.name) return {};
+  ASSIGN_OR_RETURN(const auto other, find(move_path(to->volume_move)));
+  if (!other.is_null() && !is_final(volume_move_from(other).status.phase))
+    seen.running_move = to->volume_move;
+  return {};
+}
+
+// Without a cordon, the scheduler binds a new pod to the old node until the switch.
+Status MovePass::observe_pods(ClaimObserved& seen) {
+  seen.stranded_pod.clear();
+  if (seen.record.source_node == move_.target_node) return {};
+  ASSIGN_OR_RETURN(
+      const auto pods,
+      find(fmt::format("/api/v1/namespaces/{}/pods?fieldSelector={}",
+                       kube::percent_encode(move_.namespace_name),
+                       kube::percent_encode("spec.nodeName=" + seen.record.source_node))));
+  // On a lost node, a deleted pod stays, and keeps a StatefulSet from replacing it.
+  const bool is_accepted = Ends{seen}.of_target.state == MoveState::kAccepted;
+  for (const json& pod : member(pods, "items")) {
+    const json& metadata = member(pod, "metadata");
+    if (needs_claim(pod, seen.record.claim) &&
+        (is_accepted || !metadata.contains("deletionTimestamp")))
+      seen.stranded_pod = string_member(metadata, "name");
   }
   return {};
 }
 
-void MovePass::describe_copy() {
-  std::string without_rounds;
-  std::string activity;
-  for (const Ends& ends : ends_) {
-    const MoveStatus target = ends.of_target();
-    const std::string about = fmt::format("claim {}: ", ends.volume.claim);
-    if (!target.without_rounds.empty()) without_rounds = about + target.without_rounds;
-    if (!is_synced(target) && ends.of_source().state != MoveState::kQueued)
-      activity = about + describe_round(target.rounds);
+// The target's lvmd has the last word, when it creates the volume.
+std::string MovePass::why_unfit(const LogicalVolume& source) const {
+  if (!store_.nodes().find(move_.target_node))
+    return fmt::format("spec.targetNode: there is no node {} with lvmd", move_.target_node);
+  const std::string& node = source.spec.node_name;
+  const Status able = check_features(store_.nodes().find(node).value_or(StorageNode{.name = node}),
+                                     std::array{kMovesFeature});
+  if (!able) return able.error().message;
+  auto features = features_of(source.spec.attributes, !source.spec.io_limits.empty());
+  features.push_back(kMovesFeature);
+  const auto chosen =
+      choose_node(std::vector{move_.target_node}, store_.nodes(),
+                  move_.device_class.empty() ? source.spec.device_class : move_.device_class,
+                  size_of(source), features);
+  return chosen ? "" : chosen.error().message;
+}
+
+Status MovePass::execute(const MovePlan& plan) {
+  if (plan.write <= Write::kStatus) return write_move(plan);
+  const ClaimPlan& claim = plan.claims.at(plan.claim);
+  ClaimObserved& seen = claims_.at(plan.claim);
+  Status done;
+  if (plan.write == Write::kDryRun) {
+    done = dry_run(seen);
+    seen.has_passed_dry_run = done.has_value();
+    if (done) return {};
+  } else {
+    done = plan.write < Write::kDryRun ? write_object(claim, seen)
+                                       : write_volume(plan.write, claim.record, seen, DryRun::kNo);
   }
-  const std::string problem = first_problem();
-  const bool are_synced = std::ranges::all_of(ends_, is_synced, &Ends::of_target);
-  status_.phase = are_synced && problem.empty() ? MovePhase::kSynced : MovePhase::kCopying;
-  status_.message =
-      activity.empty() ? "waiting until the source node has copied other volumes" : activity;
-  is_idle_ = activity.empty() && problem.empty();
-  const auto is_sealed = [](const Ends& ends) {
-    return ends.of_source().state == MoveState::kSealed;
+  if (done) return observe_claim(seen);
+  if (is_conflict(done.error().code)) return done;
+  seen.error = done.error();
+  return {};
+}
+
+Status MovePass::write_move(const MovePlan& plan) {
+  const VolumeMoveStatus before = move_.status;
+  json patch{{"metadata", {{"resourceVersion", move_.resource_version}}}};
+  std::vector<std::string> finalizers = move_.finalizers;
+  std::erase(finalizers, kMoveFinalizer);
+  if (plan.write == Write::kAddFinalizer) finalizers.emplace_back(kMoveFinalizer);
+  const bool is_status = plan.write == Write::kStatus;
+  if (is_status)
+    patch["status"] = to_json(plan.status);
+  else
+    patch["metadata"]["finalizers"] = finalizers;
+  ASSIGN_OR_RETURN(const auto changed, send("PATCH",
+                                            move_path(move_.name) + (is_status ? "/status" : "") +
+                                                "?fieldValidation=Strict",
+                                            patch));
+  move_ = volume_move_from(changed);
+  if (!is_status) {
+    move_.finalizers = std::move(finalizers);
+    return {};
+  }
+  if (move_.status.phase != before.phase || move_.status.message != before.message) send_event();
+  if (before.phase == MovePhase::kPending)
+    return move_.status.phase == before.phase ? Status{} : observe_claims();
+  for (std::size_t i = 0; i < claims_.size(); ++i) claims_[i].record = move_.status.volumes.at(i);
+  return {};
+}
+
+Status MovePass::write_object(const ClaimPlan& plan, const ClaimObserved& seen) {
+  if (plan.write == Write::kCreateTarget)
+    return without_value(store_.create(target_for(move_, plan.record, *seen.source)));
+  const LogicalVolume& object = *plan.object;
+  const auto annotate = [&](const char* key, const std::string& value) {
+    return without_value(store_.set_metadata(object, {.annotations = {{key, value}}}));
   };
-  const bool has_seal = std::ranges::any_of(ends_, is_sealed);
-  // A complete target no longer says that it had no rounds.
-  if ((are_synced && !has_seal) || !without_rounds.empty())
-    status_.downtime = without_rounds.empty() ? "FollowsWrites" : "FollowsSize";
-  if (are_synced)
-    status_.message = fmt::format(
-        "{} node {}. {}",
-        std::ranges::any_of(ends_, &Ends::is_published)
-            ? "waiting for the pods to stop: drain"
-            : "waiting briefly for a pod that may start on",
-        ends_.front().volume.source_node,
-        without_rounds.empty() ? "The downtime follows the recent writes"
-                               : fmt::format("The downtime follows the size ({})", without_rounds));
-  if (has_seal) {
-    const auto open = std::ranges::find_if_not(ends_, is_sealed);
-    status_.phase = MovePhase::kSealed;
-    status_.message =
-        open == ends_.end()
-            ? "copying the closed volumes"
-            : fmt::format("claim {}: waiting until it is closed, while other claims are sealed",
-                          open->volume.claim);
-    is_idle_ = false;
+  if (plan.write == Write::kExpandTarget)
+    return without_value(store_.set_size(object, size_of(*seen.source),
+                                         to_timestamp(std::chrono::system_clock::now())));
+  if (plan.write == Write::kLimitTarget)
+    return without_value(store_.set_io_limits(object, seen.source->spec.io_limits));
+  if (plan.write == Write::kRequestConfirmation)
+    return annotate(kConfirmAnnotation, move_.deletion_time);
+  if (plan.write == Write::kMarkSpare) {
+    const bool is_source = object.volume_id() == plan.record.source_id;
+    return annotate(kSpareAnnotation, is_source ? plan.record.target_id : object.volume_id());
   }
-  describe_progress(status_.phase == MovePhase::kSynced && without_rounds.empty());
-  if (problem.empty()) return;
-  status_.message = truncate_text(problem);
-  status_.time_left.clear();
+  if (plan.write == Write::kDeleteObject)
+    return without_value(store_.remove(object, DeleteMode::kIfUnchanged));
+  return without_value(
+      send("PATCH", kube::object_path(object.key) + "?fieldValidation=Strict",
+           {{"metadata", {{"resourceVersion", object.resource_version}}},
+            {"spec", {{"moveTo", plan.move_to ? kube::to_json(*plan.move_to) : json{}}}}}));
 }
 
-void MovePass::describe_progress(bool has_all_data) {
-  // A node can report any number.
-  constexpr std::uint64_t kLargestSum = std::uint64_t{1} << 56U;
-  status_.rounds = status_.done_bytes = status_.total_bytes = 0;
-  std::uint64_t seconds_left = 0;
-  for (const Ends& ends : ends_) {
-    const MoveStatus target = ends.of_target();
-    status_.rounds += std::min(target.rounds, kLargestSum);
-    status_.done_bytes += std::min({target.done_bytes, target.total_bytes, kLargestSum});
-    status_.total_bytes += std::min(target.total_bytes, kLargestSum);
-    seconds_left = std::max(seconds_left, target.seconds_left);
+Status MovePass::write_volume(Write write, const MovedVolume& record, const ClaimObserved& seen,
+                              DryRun dry_run) {
+  const bool is_dry = dry_run == DryRun::kYes;
+  const std::string query = is_dry ? "?dryRun=All" : "";
+  if (write == Write::kCreateVolume)
+    return without_value(send("POST", kPersistentVolumesPath + query, record.replacement));
+  if (write == Write::kAnnotateClaim) {
+    json annotations{{kLogicalVolumeAnnotation, record.target}};
+    if (seen.claim->has_selected_node) annotations[kSelectedNodeAnnotation] = move_.target_node;
+    return without_value(send(
+        "PATCH", claim_path(record.claim) + query,
+        {{"metadata",
+          {{"resourceVersion", seen.claim->resource_version}, {"annotations", annotations}}}}));
   }
-  status_.progress = has_all_data ? "100%" : "0%";
-  if (status_.total_bytes != 0)
-    status_.progress =
-        fmt::format("{}%", static_cast<int>(100 * static_cast<double>(status_.done_bytes) /
-                                            static_cast<double>(status_.total_bytes)));
-  status_.time_left =
-      status_.total_bytes != 0 || has_all_data ? format_time_left(seconds_left) : "";
+  const std::string path = volume_path(record.persistent_volume) + query;
+  json patch{{"metadata", {{"resourceVersion", seen.volume->resource_version}}}};
+  if (write == Write::kDeleteVolume) {
+    // The API server ignores the query of a deletion that has a body.
+    json options{{"preconditions", patch["metadata"]}};
+    if (is_dry) options["dryRun"] = json::array({"All"});
+    return without_value(send("DELETE", path, options));
+  }
+  if (write == Write::kRemoveVolumeFinalizers) patch["metadata"]["finalizers"] = nullptr;
+  // With Retain, csi-provisioner leaves the source alone.
+  if (write == Write::kRetainVolume) patch["spec"]["persistentVolumeReclaimPolicy"] = "Retain";
+  if (write == Write::kRestorePolicy) {
+    patch["spec"]["persistentVolumeReclaimPolicy"] = seen.volume->postponed_policy;
+    patch["metadata"]["annotations"][kReclaimPolicyAnnotation] = nullptr;
+  }
+  return without_value(send("PATCH", path, patch));
 }
 
-Failure MovePass::Ends::awaiting_source(std::string_view what) const {
-  const std::string problem = of_source().message;
-  return fail(Code::kUnavailable, "claim {}: waiting for node {} to {}{}{}", volume.claim,
-              volume.source_node, what, problem.empty() ? "" : ": ", problem);
+Status MovePass::dry_run(const ClaimObserved& seen) {
+  if (!seen.volume || !seen.claim) return fail(Code::kAborted, "its objects have changed");
+  MovedVolume record = seen.record;
+  record.replacement =
+      replacement_of(seen.volume->manifest, record.target_id.empty() ? move_.uid : record.target_id,
+                     move_.target_node);
+  for (const Write write :
+       {Write::kRetainVolume, Write::kDeleteVolume, Write::kRemoveVolumeFinalizers,
+        Write::kCreateVolume, Write::kAnnotateClaim}) {
+    const Status done = write_volume(write, record, seen, DryRun::kYes);
+    const Code code = done ? Code::kOk : done.error().code;
+    // The API server looks for the old PersistentVolume after it has admitted the new one.
+    if (done || (write == Write::kCreateVolume && is_conflict(code))) continue;
+    if (code != Code::kPermissionDenied && code != Code::kInvalidArgument) return done;
+    return fail(Code::kFailedPrecondition, "its PersistentVolume {} could not be replaced: {}",
+                record.persistent_volume, done.error().message);
+  }
+  return {};
 }
 
-// Only the source knows whether its target was ever in use, because etcd may have been restored.
-Status MovePass::await_stop(const Ends& ends) {
-  if (!ends.target || !needs_confirmation(*ends.target)) return {};
-  const MoveStatus source = ends.of_source();
-  if (!ends.is_source_lost) {
-    if (!ends.is_linked() || source.state == MoveState::kStopped ||
-        source.state == MoveState::kUnsealed)
-      return {};
-    return ends.awaiting_source("stop the move");
-  }
-  const auto bound = store_.read_persistent_volume(ends.volume.persistent_volume);
-  if (!bound && bound.error().code == Code::kNotFound) return {};
-  return fail(Code::kUnavailable,
-              "claim {}: its volume is gone, so LogicalVolume {} may be the only copy: to use it, "
-              "run `lvmctl move {} --complete --force` on node {}; otherwise delete the claim",
-              ends.volume.claim, ends.volume.target, ends.target->volume_id(), move_.target_node);
+void MovePass::send_event() {
+  const VolumeMoveStatus& status = move_.status;
+  const std::string_view phase = name_of(kMovePhases, status.phase);
+  log::info(fmt::format("VolumeMove {} is {}: {}", move_.name, phase, status.message));
+  const std::string now = to_timestamp(std::chrono::system_clock::now());
+  // The status has the same information, so a lost event is not repeated.
+  static_cast<void>(send("POST", "/api/v1/namespaces/default/events",
+                         {{"metadata", {{"generateName", "volumemove-"}}},
+                          {"involvedObject",
+                           {{"apiVersion", "lvmd.io/v1"},
+                            {"kind", "VolumeMove"},
+                            {"name", move_.name},
+                            {"uid", move_.uid}}},
+                          {"type", status.failure.empty() ? "Normal" : "Warning"},
+                          {"reason", phase},
+                          {"message", status.message},
+                          {"source", {{"component", "csi-controller"}}},
+                          {"firstTimestamp", now},
+                          {"lastTimestamp", now},
+                          {"count", 1}}));
 }
 
-Status MovePass::cancel() {
-  for (Ends& ends : ends_)
-    if (ends.is_linked() || (ends.has_target() && has_volume(*ends.target)))
-      RETURN_IF_ERROR(direct(ends, MoveAction::kStop));
-  for (const Ends& ends : ends_) RETURN_IF_ERROR(await_stop(ends));
-  // No PersistentVolume will ever name a target now, so the sources need not wait for its node.
-  for (const Ends& ends : ends_)
-    if (ends.target) RETURN_IF_ERROR(discard(ends.volume, *ends.target));
-  for (Ends& ends : ends_)
-    if (ends.is_linked()) RETURN_IF_ERROR(direct(ends, MoveAction::kUnseal));
-  for (Ends& ends : ends_) {
-    if (ends.of_source().state == MoveState::kUnsealed)
-      RETURN_IF_ERROR(set_move_to(*ends.source, std::nullopt));
-    else if (ends.is_linked() && !ends.is_source_lost)
-      return ends.awaiting_source("unseal its volume");
-  }
-  status_ = {.phase = status_.failure.empty() ? MovePhase::kCancelled : MovePhase::kFailed,
-             .message = status_.failure.empty() ? "the claims keep their volumes" : status_.failure,
-             .failure = status_.failure,
-             .volumes = status_.volumes};
-  return set_finalizer(false);
+Result<json> MovePass::send(const char* method, const std::string& path, const json& body) {
+  ASSIGN_OR_RETURN(
+      const auto text,
+      kube::body_of(http_.send({.method = method, .path = path, .body = kube::to_body(body)})));
+  return kube::parse_response(text);
+}
+
+Result<json> MovePass::find(const std::string& path) {
+  auto response = http_.send({.path = path});
+  if (response && response->status == 404 && is_missing_object(response->body)) return json{};
+  ASSIGN_OR_RETURN(const auto text, kube::body_of(std::move(response)));
+  return kube::parse_response(text);
+}
+
+Result<std::optional<LogicalVolume>> MovePass::find_object(const std::string& name) {
+  auto object = store_.read(name);
+  if (!object && object.error().code == Code::kNotFound) return std::nullopt;
+  return object;
+}
+
+std::string MovePass::claim_path(const std::string& claim) const {
+  return fmt::format("/api/v1/namespaces/{}/persistentvolumeclaims/{}",
+                     kube::percent_encode(move_.namespace_name), kube::percent_encode(claim));
 }
 
 }  // namespace lvmd::controller

@@ -14,7 +14,7 @@ void MoveRunner::run(ObjectStore& store, const std::stop_token& stop) {
   kube::HttpClient http{access_, stop_.fd()};
   for (std::string name = next(stop); !name.empty(); name = next(stop)) {
     // Without the Nodes, a pass would refuse every target.
-    const auto delay = store.is_ready() ? MovePass{store, http, driver_}.run(name) : kFirstRetry;
+    const auto delay = store.is_ready() ? MovePass{store, http}.run(name) : kFirstRetry;
     const std::lock_guard lock{mutex_};
     if (const auto found = moves_.find(name); delay && found != moves_.end())
       schedule(found->second, Clock::now() + *delay);

@@ -23,8 +23,8 @@ class MoveRunner final : private kube::ResourceHandler {
     std::optional<std::int64_t> last_progress{};
   };
 
-  MoveRunner(kube::KubeOptions access, Driver driver, kube::StopSignal stop)
-      : access_(std::move(access)), driver_(std::move(driver)), stop_(std::move(stop)) {}
+  MoveRunner(kube::KubeOptions access, kube::StopSignal stop)
+      : access_(std::move(access)), stop_(std::move(stop)) {}
   MoveRunner(const MoveRunner&) = delete;
   MoveRunner& operator=(const MoveRunner&) = delete;
   ~MoveRunner() override = default;
@@ -62,7 +62,6 @@ class MoveRunner final : private kube::ResourceHandler {
   void schedule(Entry& entry, Clock::time_point time);
 
   const kube::KubeOptions access_;
-  const Driver driver_;
   const kube::StopSignal stop_;
   mutable std::mutex mutex_;
   std::condition_variable_any changed_;

@@ -56,7 +56,7 @@ NewObject as_full_copy(NewObject clone) {
 Result<RequestOutcome> continue_full_copy(ObjectStore& store, const api::LogicalVolume& copy) {
   ASSIGN_OR_RETURN(const auto clone, read_if_present(store, copy.spec.move_from));
   const api::MoveStatus status = move_status(copy, copy.volume_id());
-  const bool is_complete = status.state == api::MoveState::kComplete;
+  const bool is_complete = is_usable(status.state);
   if (status.state == api::MoveState::kRefused)
     return copy_failure(copy, Code::kResourceExhausted, status.message);
   if (!clone) return is_complete ? RequestOutcome{Status{}} : create_temporary(store, copy);

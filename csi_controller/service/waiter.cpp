@@ -113,7 +113,7 @@ std::string describe_pending_condition(const LogicalVolume& object) {
                          condition.message);
   if (const api::MoveStatus& copy = object.status.move;
       !object.spec.move_from.empty() && has_volume(object) && !object.removal_wanted &&
-      copy.state != api::MoveState::kComplete)
+      !is_usable(copy.state))
     return fmt::format("its full copy has {} of {} bytes. {}", copy.done_bytes, copy.total_bytes,
                        copy.message);
   return fmt::format("the reconciler of node {} has reported nothing", object.spec.node_name);

@@ -72,6 +72,11 @@ bool needs_confirmation(const LogicalVolume& volume) {
          annotation_of(volume, kDestroyAnnotation) != volume.uid;
 }
 
+std::string spare_of(const LogicalVolume& volume) {
+  const bool is_confirmed = annotation_of(volume, kDestroyAnnotation) == volume.uid;
+  return is_confirmed ? std::string{} : annotation_of(volume, kSpareAnnotation);
+}
+
 std::string to_string(const BackupReference& backup) {
   return fmt::format("{}/{},{}", backup.storage.namespace_name, backup.storage.name, backup.claim);
 }

@@ -182,6 +182,10 @@ inline constexpr const char* kVolumeIdLabel = "lvmd.io/volume-id";
 // The data of a protected object is removed only if kDestroyAnnotation is its UID [R-DELETE-6].
 inline constexpr const char* kProtectedAnnotation = "lvmd.io/protected";
 inline constexpr const char* kDestroyAnnotation = "lvmd.io/destroy";
+// The id of a move. It permits the removal only if the volume is a spare copy of it [R-MOVE-7].
+inline constexpr const char* kSpareAnnotation = "lvmd.io/spare-of";
+// A time. The node answers in status.move.confirmed once it has seen the volume [R-MOVE-6].
+inline constexpr const char* kConfirmAnnotation = "lvmd.io/confirm-requested-at";
 // A BackupReference [R-IMPORT-5].
 inline constexpr const char* kBackupAnnotation = "lvmd.io/backup";
 // A PersistentVolumeRecord [C-KEEP-2].
@@ -213,6 +217,9 @@ inline constexpr const char* kCopyOfAnnotation = "lvmd.io/copy-of";
 
 // True if a deletion of the object must not remove its data yet [R-DELETE-6].
 [[nodiscard]] bool needs_confirmation(const LogicalVolume& volume);
+
+// Returns kSpareAnnotation, or an empty string if kDestroyAnnotation permits any removal.
+[[nodiscard]] std::string spare_of(const LogicalVolume& volume);
 
 // Names the repository of a backup: a SnapshotBackupStorage, and a claim as "NAMESPACE/NAME".
 struct BackupReference {

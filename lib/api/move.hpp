@@ -14,7 +14,7 @@ namespace lvmd::inline api {
 inline constexpr std::string_view kMovesFeature = "moves";
 inline constexpr std::uint64_t kDefaultMoveBytesPerSecond = std::uint64_t{100} << 20U;
 
-// What the source does. The action of a move only increases.
+// What the source does. The action of a move increases, except from kRetire to kUnseal.
 enum class MoveAction : std::uint8_t {
   // Serve rounds.
   kSync,
@@ -23,10 +23,11 @@ enum class MoveAction : std::uint8_t {
   kSeal,
   // Seal it at once, because no pod can use it.
   kSealNow,
-  // Serve nothing, and report whether the seal is permanent.
+  // Serve nothing, and keep the seal as it is.
   kStop,
+  // End the seal, unless it is permanent.
   kUnseal,
-  // Make the seal permanent.
+  // Make the seal permanent, if the volume still has it.
   kRetire,
 };
 inline constexpr Names<MoveAction, 6> kMoveActions{{{MoveAction::kSync, "Sync"},
@@ -61,15 +62,21 @@ enum class MoveState : std::uint8_t {
   kStopped,
   kUnsealed,
   kRetired,
-  // The node does not have the LV.
+  // The node does not have the LV, or cannot read it.
   kLost,
-  // Of the target. kRefused and kComplete are final.
+  // Of the target.
   kCopying,
   kSynced,
+  // It has all data, and is not usable yet.
+  kFilled,
+  // It is usable, because the source is retired or because a person has accepted it. Both are
+  // final.
   kComplete,
+  kAccepted,
+  // Of either: the move cannot succeed.
   kRefused,
 };
-inline constexpr Names<MoveState, 11> kMoveStates{{{MoveState::kQueued, "Queued"},
+inline constexpr Names<MoveState, 13> kMoveStates{{{MoveState::kQueued, "Queued"},
                                                    {MoveState::kServing, "Serving"},
                                                    {MoveState::kSealed, "Sealed"},
                                                    {MoveState::kStopped, "Stopped"},
@@ -78,8 +85,14 @@ inline constexpr Names<MoveState, 11> kMoveStates{{{MoveState::kQueued, "Queued"
                                                    {MoveState::kLost, "Lost"},
                                                    {MoveState::kCopying, "Copying"},
                                                    {MoveState::kSynced, "Synced"},
+                                                   {MoveState::kFilled, "Filled"},
                                                    {MoveState::kComplete, "Complete"},
+                                                   {MoveState::kAccepted, "Accepted"},
                                                    {MoveState::kRefused, "Refused"}}};
+
+[[nodiscard]] constexpr bool is_usable(MoveState target) {
+  return target == MoveState::kComplete || target == MoveState::kAccepted;
+}
 
 // status.move.
 struct MoveStatus {
@@ -94,6 +107,10 @@ struct MoveStatus {
   std::string address{};
   // Of the target: why the rest can be copied only while the volume is closed.
   std::string without_rounds{};
+  // Of the target: when the source had the data of the last complete round.
+  std::string data_time{};
+  // The last request for a confirmation after which the node has seen the volume [R-MOVE-6].
+  std::string confirmed{};
   // Of the target: the complete rounds, and the progress of the current one.
   std::uint64_t rounds = 0;
   std::uint64_t done_bytes = 0;
@@ -104,7 +121,8 @@ struct MoveStatus {
   friend bool operator==(const MoveStatus&, const MoveStatus&) = default;
 };
 
-// status.phase of a VolumeMove.
+// status.phase of a VolumeMove. Each of its claims has a phase too, but never kSynced, kSealed or
+// kFailed.
 enum class MovePhase : std::uint8_t {
   kPending,
   kCopying,

@@ -25,6 +25,8 @@ inline constexpr const char* kOwnerKey = "lvmd-owner";
 inline constexpr const char* kClaimKey = "lvmd-claim";
 inline constexpr const char* kRestoreKey = "lvmd-restore";
 inline constexpr const char* kBackupKey = "lvmd-backup";
+// Metadata of RemoveLV [P-MOVE-9].
+inline constexpr const char* kSpareKey = "lvmd-spare-of";
 
 // Thread-safe. A failed call returns lvmd's code, message, reason and metadata. If the connection
 // fails, the call returns Unavailable with the reason LVMD_UNREACHABLE.

@@ -249,9 +249,10 @@ class LvmdClient final : public VolumeService {
     return status_of(lvmd_.call(*owners_, &Owners::SetOwner, request));
   }
 
-  Status remove(const VolumeName& volume) override {
+  Status remove(const VolumeName& volume, const MoveId& spare_of) override {
     return status_of(lvmd_.call(*volumes_, &Volumes::RemoveLV,
-                                make_volume_request<proto::RemoveLVRequest>(volume)));
+                                make_volume_request<proto::RemoveLVRequest>(volume),
+                                {{kSpareKey, spare_of.value}}));
   }
 
   Status watch(const CapacityCallback& callback) override {

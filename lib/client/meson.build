@@ -5,6 +5,7 @@ client = static_library(
   'lvmd_client.cpp',
   'move_channel.cpp',
   'move_client.cpp',
+  'move_plan.cpp',
   'transfer_client.cpp',
   'volume_use_client.cpp',
   dependencies: client_deps,

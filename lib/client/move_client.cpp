@@ -9,11 +9,13 @@
 #include <filesystem>
 #include <thread>
 
+#include "lib/api/condition.hpp"
 #include "lib/api/names.hpp"
 #include "lib/base/reason.hpp"
 #include "lvmd.grpc.pb.h"
 #include "lvmd/v1/move.grpc.pb.h"
 #include "lvmd/v1/transfer.grpc.pb.h"
+#include "lvmd/v1/volume.grpc.pb.h"
 
 namespace lvmd::client {
 namespace {
@@ -72,59 +74,12 @@ Status outcome_of(const v1::Transfer& transfer) {
               transfer.has_error() ? transfer.error().message() : "the stream was cancelled");
 }
 
-// The second round checks the whole volume. So does the last one if there was no second.
-v1::Stream::Check check_after(std::uint32_t rounds, bool is_last) {
-  if (rounds >= 2) return v1::Stream::CHECK_CHANGES;
-  return rounds == 1 || is_last ? v1::Stream::CHECK_ALL : v1::Stream::CHECK_NONE;
-}
-
-// Returns the checkpoint from which the offered round starts.
-Result<v1::Checkpoint> start_of(const v1::Checkpoint& now, const v1::RoundOffer& offer) {
-  const v1::Stream& stream = offer.stream();
-  const bool resumes = now.partial() == offer.name() && now.base() == stream.base();
-  const bool follows =
-      stream.base().empty() || (now.partial().empty() && now.base() == stream.base());
-  if (resumes ? stream.position() > now.position() : !follows || stream.position() != 0)
-    return fail(Code::kUnavailable,
-                "the source offers a round that does not follow the checkpoint");
-  v1::Checkpoint start;
-  start.set_rounds(stream.base().empty() ? 0 : now.rounds());
-  start.set_base(stream.base());
-  start.set_partial(offer.name());
-  start.set_position(stream.position());
-  return start;
-}
-
-// The offer names an LV only if it resumes a round, or the source is sealed.
-v1::RoundOffer offer_without_snapshot(const v1::MoveState& source, const std::string& volume,
-                                      const v1::RoundRequest& request) {
-  const v1::Checkpoint& at = request.checkpoint();
-  const auto has_snapshot = [&source](const std::string& name) {
-    return source.pool_problem().empty() && std::ranges::count(source.snapshots(), name) != 0;
-  };
-  const bool has_base = at.base().empty() || has_snapshot(at.base());
-  const bool resumes =
-      has_base && (has_snapshot(at.partial()) || (source.sealed() && at.partial() == volume));
-  v1::RoundOffer offer;
-  offer.set_size_bytes(source.size_bytes());
-  offer.set_sector_bytes(source.sector_bytes());
-  offer.set_thin(source.thin());
-  *offer.mutable_content() = source.content();
-  v1::Stream& stream = *offer.mutable_stream();
-  // A round that cannot be completed leaves the target in no known state.
-  if (has_base && (resumes || at.partial().empty())) stream.set_base(at.base());
-  if (resumes) stream.set_position(at.position());
-  if (resumes || source.sealed()) offer.set_name(resumes ? at.partial() : volume);
-  offer.set_last(offer.name() == volume);
-  stream.set_size_bytes(source.size_bytes());
-  stream.set_alignment(request.alignment());
-  stream.set_check(check_after(stream.base().empty() ? 0 : at.rounds(), offer.last()));
-  return offer;
-}
-
 }  // namespace
 
 Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer) {
+  if (offer.outdated())
+    return fail(Code::kFailedPrecondition,
+                "the source has been writable since the last round began: move it again");
   if (target.size_bytes() < offer.size_bytes())
     return fail(Code::kFailedPrecondition, "the target has {} bytes, but the source has {}",
                 target.size_bytes(), offer.size_bytes());
@@ -151,7 +106,33 @@ Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer) {
 Result<v1::MoveState> MoveClient::state() {
   auto request = make_volume_request<v1::GetMoveRequest>(volume_);
   request.set_id(id_);
-  return lvmd_.call(*lvmd_.stub<v1::MoveService>(), &v1::MoveService::Stub::GetMove, request);
+  auto state = lvmd_.call(*lvmd_.stub<v1::MoveService>(), &v1::MoveService::Stub::GetMove, request);
+  if (state ? state->uuid().empty() : state.error().code == Code::kUnimplemented)
+    return fail(Code::kUnimplemented,
+                "the running lvmd is too old for moves: upgrade and restart it");
+  return state;
+}
+
+Result<std::optional<v1::MoveState>> MoveClient::find() {
+  auto found = state();
+  if (!found && found.error().reason == reason::kVolumeNotFound) return std::nullopt;
+  return found;
+}
+
+Status MoveClient::execute(EndStep step) {
+  using Request = v1::UpdateMoveRequest;
+  if (step == EndStep::kSeal) return set_seal(Request::SEAL_SET);
+  if (step == EndStep::kUnseal) return set_seal(Request::SEAL_CLEAR);
+  if (step == EndStep::kRetire) return set_seal(Request::SEAL_RETIRE);
+  if (step == EndStep::kComplete) {
+    Request request;
+    request.mutable_complete();
+    return update(std::move(request));
+  }
+  if (step != EndStep::kRemoveSnapshots) return {};
+  ASSIGN_OR_RETURN(const auto volume, state());
+  for (const std::string& name : unused_snapshots(volume)) RETURN_IF_ERROR(remove(name));
+  return {};
 }
 
 Status MoveClient::update(v1::UpdateMoveRequest request) {
@@ -163,8 +144,9 @@ Status MoveClient::update(v1::UpdateMoveRequest request) {
   return {};
 }
 
-Status MoveClient::rename(const std::string& name) {
+Status MoveClient::rename(const std::string& name, bool validate_only) {
   v1::UpdateMoveRequest request;
+  request.set_validate_only(validate_only);
   request.set_rename(name);
   return update(std::move(request));
 }
@@ -175,46 +157,56 @@ Status MoveClient::set_seal(v1::UpdateMoveRequest::Seal seal) {
   return update(std::move(request));
 }
 
-Status MoveClient::save(const v1::Checkpoint& checkpoint) {
+Status MoveClient::save(const v1::Checkpoint& checkpoint, const v1::RoundOffer& offer) {
   v1::UpdateMoveRequest request;
   *request.mutable_checkpoint() = checkpoint;
+  // The source of version 0.2.0 does not name itself.
+  if (offer.has_source()) *request.mutable_source() = offer.source();
+  *request.mutable_content() = offer.content();
   return update(std::move(request));
 }
 
-Status MoveClient::remove_snapshot(const std::string& name) {
-  const auto removed =
-      lvmd_.call(*lvmd_.stub<proto::LVService>(), &proto::LVService::Stub::RemoveLV,
-                 make_volume_request<proto::RemoveLVRequest>({name, volume_.device_class}));
-  if (!removed && removed.error().code != Code::kNotFound) return std::unexpected(removed.error());
+Status MoveClient::discard() {
+  ASSIGN_OR_RETURN(const auto volume, state());
+  RETURN_IF_ERROR(remove(volume_.name, id_));
+  for (const std::string& name : volume.snapshots()) RETURN_IF_ERROR(remove(name));
   return {};
 }
 
-Status MoveClient::remove_snapshots() {
-  ASSIGN_OR_RETURN(const auto source, state());
-  for (const std::string& name : source.snapshots()) RETURN_IF_ERROR(remove_snapshot(name));
+Result<std::string> MoveClient::take_snapshot() {
+  v1::UpdateMoveRequest request;
+  ASSIGN_OR_RETURN(*request.mutable_snapshot(), random_uuid());
+  RETURN_IF_ERROR(update(request));
+  return request.snapshot();
+}
+
+Status MoveClient::remove(const std::string& name, const std::string& spare_of) {
+  const auto removed =
+      lvmd_.call(*lvmd_.stub<proto::LVService>(), &proto::LVService::Stub::RemoveLV,
+                 make_volume_request<proto::RemoveLVRequest>({name, volume_.device_class}),
+                 {{kSpareKey, spare_of}});
+  if (!removed && removed.error().code != Code::kNotFound) return std::unexpected(removed.error());
   return {};
 }
 
 Result<v1::RoundOffer> MoveClient::offer(const v1::RoundRequest& request, bool is_due,
                                          std::uint64_t bytes_per_second) {
   ASSIGN_OR_RETURN(const auto source, state());
-  v1::RoundOffer offer = offer_without_snapshot(source, volume_.name, request);
+  v1::RoundOffer offer = plan_offer(source, volume_.name, request);
   v1::Stream& stream = *offer.mutable_stream();
   stream.set_bytes_per_second(bytes_per_second);
-  if (source.sealed()) return offer;
+  if (source.sealed() || offer.outdated()) return offer;
 
   for (const std::string& name : source.snapshots())
-    if (name != stream.base() && name != offer.name()) RETURN_IF_ERROR(remove_snapshot(name));
+    if (name != stream.base() && name != offer.name()) RETURN_IF_ERROR(remove(name));
   offer.set_without_rounds(source.thin() ? source.pool_problem() : "the volume is thick");
   if (!offer.name().empty() || !is_due || !offer.without_rounds().empty()) return offer;
-  v1::UpdateMoveRequest snapshot;
-  ASSIGN_OR_RETURN(*snapshot.mutable_snapshot(), random_uuid());
-  const Status taken = update(snapshot);
+  const auto taken = take_snapshot();
   if (!taken && taken.error().code != Code::kResourceExhausted &&
       taken.error().code != Code::kFailedPrecondition)
     return std::unexpected(taken.error());
   if (taken)
-    offer.set_name(snapshot.snapshot());
+    offer.set_name(*taken);
   else
     offer.set_without_rounds(taken.error().message);
   return offer;
@@ -243,11 +235,16 @@ Result<v1::Transfer> MoveClient::await_end(v1::Operation operation, const Procee
   }
 }
 
+Status MoveClient::stop_mover(v1::Operation operation) {
+  if (const auto last = transfer(operation); last && !is_over(*last))
+    RETURN_IF_ERROR(await_end(operation, [] { return fail(Code::kCancelled, "outdated"); }));
+  return {};
+}
+
 Result<UniqueFd> MoveClient::open_stream(v1::Operation operation, const std::string& name,
                                          const v1::Stream& stream, const Proceed& proceed) {
   // A client that was killed can have left its mover.
-  if (const auto last = transfer(operation); last && !is_over(*last))
-    RETURN_IF_ERROR(await_end(operation, [] { return fail(Code::kCancelled, "outdated"); }));
+  RETURN_IF_ERROR(stop_mover(operation));
   auto request = make_volume_request<v1::StartStreamRequest>({name, volume_.device_class});
   request.set_operation(operation);
   request.set_id(id_);
@@ -306,10 +303,22 @@ v1::RoundRequest MoveClient::request(const v1::MoveState& target) {
   return request;
 }
 
-Status MoveClient::complete_without_source() {
+Status MoveClient::accept() {
   v1::UpdateMoveRequest request;
-  request.mutable_complete()->set_unknown(true);
-  return update(std::move(request));
+  request.set_accept(true);
+  RETURN_IF_ERROR(update(std::move(request)));
+  // The receiver may still wait for a source that has died.
+  RETURN_IF_ERROR(stop_mover(v1::OPERATION_RECEIVE));
+  ASSIGN_OR_RETURN(const auto target, state());
+  if (!target.checkpoint().snapshot().empty()) {
+    auto revert = make_volume_request<v1::RevertVolumeRequest>(volume_);
+    revert.set_snapshot(target.checkpoint().snapshot());
+    revert.set_request_time(to_timestamp(std::chrono::system_clock::now()));
+    RETURN_IF_ERROR(lvmd_.call(*lvmd_.stub<v1::VolumeService>(),
+                               &v1::VolumeService::Stub::RevertVolume, revert));
+  }
+  RETURN_IF_ERROR(execute(EndStep::kComplete));
+  return execute(EndStep::kRemoveSnapshots);
 }
 
 Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_second,
@@ -322,11 +331,9 @@ Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_
   };
   ASSIGN_OR_RETURN(const auto target, usable_state());
   RETURN_IF_ERROR(check_fits(target, offer));
-  ASSIGN_OR_RETURN(auto at, start_of(target.checkpoint(), offer));
-  // No other round can follow the last one, and a pod waits for it.
-  if (!offer.last() || !target.checkpoint().partial().empty() ||
-      at.base() != target.checkpoint().base())
-    RETURN_IF_ERROR(save(at));
+  ASSIGN_OR_RETURN(auto at, start_of(target.checkpoint(), offer,
+                                     to_timestamp(std::chrono::system_clock::now())));
+  if (must_record_start(target.checkpoint(), at, offer)) RETURN_IF_ERROR(save(at, offer));
   v1::Stream stream = offer.stream();
   stream.set_size_bytes(offer.size_bytes());
   stream.set_alignment(target.alignment());
@@ -339,12 +346,14 @@ Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_
     saved_at = MoveClock::now();
     if (now.position() <= at.position()) return Status{};
     at.set_position(now.position());
-    return save(at);
+    return save(at, offer);
   };
   ASSIGN_OR_RETURN(auto socket, open_stream(v1::OPERATION_RECEIVE, volume_.name, stream,
                                             [&] { return report({}); }));
+  bool has_ended = false;
   const Proceed proceed = each_second([&]() -> Status {
     ASSIGN_OR_RETURN(const auto now, transfer(v1::OPERATION_RECEIVE));
+    has_ended = is_over(now);
     if (MoveClock::now() - saved_at > kCheckpointInterval) RETURN_IF_ERROR(save_position(now));
     RETURN_IF_ERROR(usable_state());
     return report(now.progress());
@@ -352,24 +361,27 @@ Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_
   Status relayed;
   {
     SocketChannel to{std::move(socket)};
-    relayed = relay(from, to, proceed);
+    // An acceptance stops the mover while the relay may wait for a source that has died.
+    relayed = relay(from, to, [&]() -> Status {
+      if (has_ended) return fail(Code::kOutOfRange, "the mover has ended");
+      return proceed();
+    });
   }
   ASSIGN_OR_RETURN(const auto ended, await_end(v1::OPERATION_RECEIVE, proceed));
   if (ended.error().code() == "TargetTooSmall")
     return fail(Code::kFailedPrecondition, "{}", ended.error().message());
   if (ended.phase() != v1::PHASE_SUCCEEDED) {
-    RETURN_IF_ERROR(ended.error().code() == "VerificationFailed" ? save({}) : save_position(ended));
+    RETURN_IF_ERROR(ended.error().code() == "VerificationFailed" ? save({}, offer)
+                                                                 : save_position(ended));
     RETURN_IF_ERROR(proceed());
     return relayed || relayed.error().code == Code::kOutOfRange ? outcome_of(ended) : relayed;
   }
-  v1::UpdateMoveRequest done;
-  if (offer.last()) {
-    *done.mutable_complete() = offer.content();
-  } else {
-    done.mutable_checkpoint()->set_rounds(at.rounds() + 1);
-    done.mutable_checkpoint()->set_base(offer.name());
+  // The next round overwrites this state, and the source can die in the middle of it.
+  std::string snapshot;
+  if (target.thin() && !offer.last()) {
+    ASSIGN_OR_RETURN(snapshot, take_snapshot());
   }
-  return update(std::move(done));
+  return save(end_of(at, offer, snapshot), offer);
 }
 
 }  // namespace lvmd::client

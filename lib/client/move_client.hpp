@@ -1,4 +1,4 @@
-// The steps of a move at its source and at its target, for lvmctl and lvmd-reconciler (ADR 59).
+// Executes the steps of move_plan.hpp, for lvmctl and lvmd-reconciler (ADR 59).
 //
 // Before each round the target makes a request(), and the source makes an offer(). If the offer
 // names an LV, the caller connects send() with receive(). All state is in the tags of the volumes,
@@ -11,13 +11,11 @@
 
 #include "lib/base/unique_fd.hpp"
 #include "lib/client/connection.hpp"
-#include "lvmd/v1/move.pb.h"
+#include "lib/client/move_plan.hpp"
 
 namespace lvmd::client {
 
-// After the full copy, the verification, and the writes during that, each round is short.
-inline constexpr std::uint32_t kRoundsUntilSynced = 3;
-// The time between the beginnings of the rounds that follow.
+// The time between the beginnings of the rounds of a synced target.
 inline constexpr std::chrono::seconds kRoundInterval{30};
 
 // A stream of bytes. Both functions return 0 if nothing has happened for a second, and OutOfRange
@@ -62,12 +60,18 @@ class MoveClient {
       : lvmd_(lvmd), volume_(std::move(volume)), id_(std::move(id)) {}
 
   [[nodiscard]] Result<v1::MoveState> state();
-  [[nodiscard]] Status rename(const std::string& name);
+  // Like state(), but returns nullopt if the class has no such volume.
+  [[nodiscard]] Result<std::optional<v1::MoveState>> find();
+  // Does nothing for kWait and kRound.
+  [[nodiscard]] Status execute(EndStep step);
+  [[nodiscard]] Status update(v1::UpdateMoveRequest request);
+  [[nodiscard]] Status rename(const std::string& name, bool validate_only = false);
+  // Removes the volume, unless it may be newer than the other copy [P-MOVE-9].
+  [[nodiscard]] Status discard();
 
   // The source.
 
   [[nodiscard]] Status set_seal(v1::UpdateMoveRequest::Seal seal);
-  [[nodiscard]] Status remove_snapshots();
 
   // Offers the rest of an interrupted round, the sealed volume, or a new snapshot if `is_due`.
   // Removes the snapshots that no round needs any more. `request` is untrusted.
@@ -82,20 +86,21 @@ class MoveClient {
 
   [[nodiscard]] static v1::RoundRequest request(const v1::MoveState& target);
 
-  // Makes the target usable as it is, without a last round.
-  [[nodiscard]] Status complete_without_source();
+  // Makes the target usable with the data of its last complete round [P-MOVE-8]. Idempotent.
+  [[nodiscard]] Status accept();
 
   // Writes the round, and records how far it has come, also after a failure. After the last round
-  // the target is complete. `offer` is untrusted. Calls `report` about once a second. Returns
+  // the target is filled. `offer` is untrusted. Calls `report` about once a second. Returns
   // FailedPrecondition without a reason if the target can never hold the source.
   [[nodiscard]] Status receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_second,
                                Channel& from,
                                const std::function<Status(const v1::Progress&)>& report);
 
  private:
-  [[nodiscard]] Status update(v1::UpdateMoveRequest request);
-  [[nodiscard]] Status save(const v1::Checkpoint& checkpoint);
-  [[nodiscard]] Status remove_snapshot(const std::string& name);
+  [[nodiscard]] Status save(const v1::Checkpoint& checkpoint, const v1::RoundOffer& offer);
+  [[nodiscard]] Result<std::string> take_snapshot();
+  [[nodiscard]] Status remove(const std::string& name, const std::string& spare_of = {});
+  [[nodiscard]] Status stop_mover(v1::Operation operation);
   [[nodiscard]] Result<v1::Transfer> transfer(v1::Operation operation, bool cancels = false);
   [[nodiscard]] Result<v1::Transfer> await_end(v1::Operation operation, const Proceed& proceed);
   [[nodiscard]] Result<UniqueFd> open_stream(v1::Operation operation, const std::string& name,

@@ -33,6 +33,7 @@ using ClaimName = Text<struct ClaimNameMeaning>;
 using LvmTag = Text<struct LvmTagMeaning>;
 // Identifies the caller in an LVM tag of a volume.
 using OwnerId = Text<struct OwnerIdMeaning>;
+using MoveId = Text<struct MoveIdMeaning>;
 
 // An empty device class selects lvmd's default class.
 struct VolumeName {
@@ -120,8 +121,9 @@ class VolumeService {
                                          const std::string& claim = {},
                                          const std::string& persistent_volume = {}) = 0;
 
-  // Returns NotFound if the volume does not exist.
-  [[nodiscard]] virtual Status remove(const VolumeName& volume) = 0;
+  // Returns NotFound if the volume does not exist. With `spare_of`, returns FailedPrecondition
+  // unless the volume is a spare copy of that move [P-MOVE-9].
+  [[nodiscard]] virtual Status remove(const VolumeName& volume, const MoveId& spare_of = {}) = 0;
 
   // Calls `callback` with the current capacity and after each change. Returns when lvmd ends the
   // stream, becomes unavailable, or sends no first message within 30 s.

@@ -13,12 +13,14 @@ namespace {
 
 using nlohmann::json;
 
-constexpr StringFields<MoveStatus, 5> kMoveStringFields{{
+constexpr StringFields<MoveStatus, 7> kMoveStringFields{{
     {"id", &MoveStatus::id},
     {"message", &MoveStatus::message},
     {"fingerprint", &MoveStatus::fingerprint},
     {"address", &MoveStatus::address},
     {"withoutRounds", &MoveStatus::without_rounds},
+    {"dataTime", &MoveStatus::data_time},
+    {"confirmed", &MoveStatus::confirmed},
 }};
 constexpr std::array<std::pair<const char*, std::uint64_t MoveStatus::*>, 4> kMoveCounts{{
     {"rounds", &MoveStatus::rounds},

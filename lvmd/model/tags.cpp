@@ -217,6 +217,15 @@ Status check_not_sealed(std::string_view field, const LogicalVolume& lv) {
       .with(key::kTransfer, *move);
 }
 
+Status check_spare_copy(const LogicalVolume& lv, std::string_view id) {
+  if (find_value(lv.tags, kRetiredKey) == id) return {};
+  if (restore_begun(lv.tags) == id && !find_value(lv.tags, kAcceptedKey)) return {};
+  return fail(Code::kFailedPrecondition,
+              "volume {} may have newer data than the other copy of move {}, so it stays", lv.name,
+              id)
+      .because(reason::kMarkDiffers);
+}
+
 std::vector<std::string> caller_tags(std::span<const std::string> tags) {
   std::vector<std::string> result;
   std::ranges::copy_if(tags, std::back_inserter(result),

@@ -71,11 +71,19 @@ inline constexpr std::string_view kRevertedKey = "reverted";
 inline constexpr std::string_view kLineageKey = "lineage";
 
 // The keys of the mutable tags of a move [P-MOVE-1 to P-MOVE-3]. The first three have its id: on
-// the snapshot of a round, and on the source. The last has the checkpoint of the target.
+// the snapshot of a round, and on the source. The others are on the target: its checkpoint, the
+// lineage and the name of its source, and the time of its data if a person has accepted it.
 inline constexpr std::string_view kRoundKey = "round";
 inline constexpr std::string_view kSealedKey = "sealed";
 inline constexpr std::string_view kRetiredKey = "retired";
 inline constexpr std::string_view kCheckpointKey = "checkpoint";
+inline constexpr std::string_view kCopyOfKey = "copyof";
+inline constexpr std::string_view kCopyOfNameKey = "copyofname";
+inline constexpr std::string_view kAcceptedKey = "accepted";
+
+// Returns FailedPrecondition unless the volume is the target of the move `id` and has never been
+// usable, or is its retired source. Any other copy may have writes of its own [P-MOVE-9].
+[[nodiscard]] Status check_spare_copy(const LogicalVolume& lv, std::string_view id);
 
 // Returns FailedPrecondition if a move has sealed the volume. `field` names it in the request.
 [[nodiscard]] Status check_not_sealed(std::string_view field, const LogicalVolume& lv);

@@ -8,7 +8,6 @@
 #include "lib/api/backoff.hpp"
 #include "lib/api/text_limit.hpp"
 #include "lib/base/log.hpp"
-#include "lib/base/reason.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/kube_api.hpp"
 #include "lib/kube/object_json.hpp"
@@ -22,20 +21,21 @@ const std::string& move_id(const LogicalVolume& object) {
   return object.spec.move_to ? object.spec.move_to->volume_id : object.volume_id();
 }
 
+std::string confirmation_request(const LogicalVolume& object) {
+  return truncate_text(annotation_of(object, kConfirmAnnotation), kStatusFieldBytes);
+}
+
 }  // namespace
 
 bool needs_move_task(const LogicalVolume& object) {
   // The deletion of a sealed source may never be confirmed, so its move must still end.
   const bool ends = object.spec.move_to && !object.spec.move_to->serves();
   if ((object.removal_wanted && !ends) || !has_volume(object)) return false;
-  const MoveState state = move_status(object, move_id(object)).state;
-  if (!object.spec.move_to)
-    return !object.spec.move_from.empty() && state != MoveState::kComplete &&
-           state != MoveState::kRefused;
-  const MoveAction action = object.spec.move_to->action;
-  if (state == MoveState::kStopped) return action != MoveAction::kStop;
-  if (state == MoveState::kUnsealed) return action != MoveAction::kUnseal;
-  return state != MoveState::kRetired;
+  // A person can end even a permanent seal, and a disk can return.
+  if (object.spec.move_to) return true;
+  if (object.spec.move_from.empty()) return false;
+  const MoveStatus status = move_status(object, object.volume_id());
+  return !is_usable(status.state) || status.confirmed != confirmation_request(object);
 }
 
 void MoveTask::wake() {
@@ -98,29 +98,28 @@ void MoveTask::step(const LogicalVolume& object, const std::stop_token& stop) {
     is_source_ = object.spec.move_to.has_value();
     status_ = {.id = move_id(object), .fingerprint = services_.identity.fingerprint()};
     connected_at_ = used_at_ = Clock::now();
+    is_refused_ = false;
   }
   // A restore of etcd can have replaced the status.
   if (object.status.move.fingerprint != status_.fingerprint ||
-      object.status.move.state != status_.state)
+      object.status.move.state != status_.state ||
+      object.status.move.confirmed != status_.confirmed)
     reported_.reset();
   const Status done = work(object);
   rate_.reset();
   if (!done && done.error().code == Code::kCancelled) return wait(std::chrono::milliseconds{100});
   failures_ = done ? 0 : failures_ + 1;
   if (done) return;
-  // lvmd gives the same reason for a snapshot that it has removed.
-  if (client_ && done.error().reason == reason::kVolumeNotFound)
-    if (const auto own = client_->state(); !own && own.error().reason == reason::kVolumeNotFound)
-      status_.state = is_source_ ? MoveState::kLost : MoveState::kRefused;
   // Other sources must not wait for a move that keeps failing.
   if (failures_ > 1) end_turn();
   // The first failure is often the restart of the other end.
-  if (failures_ > 1 || status_.state == MoveState::kRefused) {
+  if (failures_ > 1 || is_refused_) {
     if (status_.message != truncate_text(done.error().message))
       log::warning(
           fmt::format("{}: move {}: {}", to_string(key_), status_.id, done.error().message));
     status_.message = done.error().message;
     if (status_.state == MoveState::kSynced) status_.state = MoveState::kCopying;
+    if (is_refused_) status_.state = MoveState::kRefused;
     static_cast<void>(report());
   }
   pause(stop_, retry_after(failures_, random_jitter(), {.longest = seconds{10}}));
@@ -132,7 +131,7 @@ void MoveTask::finish() {
   deliver(nullptr);
   // lvmd removes the snapshots of a removed volume itself.
   if (client_ && is_source_ && !stop_.stop_requested())
-    if (const Status removed = client_->remove_snapshots();
+    if (const Status removed = client_->execute(client::EndStep::kRemoveSnapshots);
         !removed && removed.error().code != Code::kNotFound)
       log::warning(fmt::format("{}: move {}: remove its snapshots with lvmctl: {}", to_string(key_),
                                status_.id, removed.error().message));
@@ -150,8 +149,12 @@ Status MoveTask::work(const LogicalVolume& object) {
     }
     client_.emplace(services_.lvmd, std::move(name), status_.id);
   }
-  if (!object.spec.move_to) return receive(object);
-  return object.spec.move_to->serves() ? serve() : end_source(object.spec.move_to->action);
+  ASSIGN_OR_RETURN(auto volume, client_->find());
+  if (volume && volume->readable() && (is_source_ || volume->complete()))
+    status_.confirmed = confirmation_request(object);
+  if (!volume) status_.message = fmt::format("it has no volume {}", object.volume_id());
+  return is_source_ ? work_as_source(object, std::move(volume))
+                    : work_as_target(object, std::move(volume));
 }
 
 }  // namespace lvmd::reconciler

@@ -1,4 +1,5 @@
-// The source or the target of a move, for one LogicalVolume of this node [R-MOVE-*].
+// The source or the target of a move, for one LogicalVolume of this node [R-MOVE-*]. It observes,
+// executes what lib/client/move_plan.hpp decides, and reports.
 #pragma once
 
 #include <chrono>
@@ -62,14 +63,19 @@ class MoveTask {
   static constexpr std::chrono::seconds kMoveProgressInterval{5};
 
   [[nodiscard]] Status work(const LogicalVolume& object);
-  [[nodiscard]] Status end_source(MoveAction action);
-  [[nodiscard]] Status serve();
+  [[nodiscard]] Status work_as_source(const LogicalVolume& object,
+                                      std::optional<v1::MoveState> volume);
+  [[nodiscard]] Status serve(const v1::MoveState& source, MoveState state);
   [[nodiscard]] Result<v1::RoundOffer> await_round(const v1::RoundRequest& request, bool is_thin);
-  [[nodiscard]] Status seal_if_permitted(const LogicalVolume& object, bool is_synced);
+  // Returns why the volume cannot be sealed although it is closed, or an empty string.
+  [[nodiscard]] Result<std::string> seal_if_planned(const LogicalVolume& object,
+                                                    const v1::RoundRequest& request);
+  [[nodiscard]] Result<bool> is_idle(const LogicalVolume& object);
   // Returns false if the request has to wait for another source.
   [[nodiscard]] bool take_turn(const v1::RoundRequest& request);
   void end_turn();
-  [[nodiscard]] Status receive(const LogicalVolume& object);
+  [[nodiscard]] Status work_as_target(const LogicalVolume& object,
+                                      std::optional<v1::MoveState> volume);
   [[nodiscard]] Status request_round(const v1::MoveState& target, const MoveStatus& peer,
                                      std::uint64_t rate);
   [[nodiscard]] Status receive_round(const v1::RoundOffer& offer, std::uint64_t rate,
@@ -88,6 +94,7 @@ class MoveTask {
   std::shared_ptr<TlsListener> listener_;
   bool is_source_ = false;
   bool has_turn_ = false;
+  bool is_refused_ = false;
   // The rate limit of the round that is being sent.
   std::optional<std::uint64_t> rate_;
   MoveStatus status_;

@@ -1,4 +1,6 @@
 // The part of move_task.hpp that serves rounds, and seals and unseals the source.
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 
 #include "lib/base/reason.hpp"
@@ -9,8 +11,8 @@
 namespace lvmd::reconciler {
 namespace {
 
+using client::EndStep;
 using std::chrono::seconds;
-using Seal = v1::UpdateMoveRequest;
 
 // Without a cordon, the successor of a deleted pod arrives within this time.
 constexpr seconds kIdleBeforeSeal{30};
@@ -23,33 +25,36 @@ bool is_published(const LogicalVolume& object) {
 
 }  // namespace
 
-Status MoveTask::end_source(MoveAction action) {
+Status MoveTask::work_as_source(const LogicalVolume& object, std::optional<v1::MoveState> volume) {
+  const MoveTo& order = *object.spec.move_to;
+  const auto [step, state] =
+      client::plan_source(order.action, {.name = object.volume_id(), .volume = volume});
+  if (order.serves() && (state == MoveState::kServing || state == MoveState::kSealed)) {
+    RETURN_IF_ERROR(client_->execute(step));
+    return serve(*volume, state);
+  }
   end_turn();
   listener_.reset();
   deliver(nullptr);
-  if (action == MoveAction::kRetire) RETURN_IF_ERROR(client_->set_seal(Seal::SEAL_RETIRE));
-  ASSIGN_OR_RETURN(const auto source, client_->state());
-  const bool unseals = action == MoveAction::kUnseal && !source.retired();
-  if (unseals) RETURN_IF_ERROR(client_->set_seal(Seal::SEAL_CLEAR));
-  if (unseals || source.retired()) RETURN_IF_ERROR(client_->remove_snapshots());
-  status_.state = unseals ? MoveState::kUnsealed : MoveState::kStopped;
-  if (source.retired()) status_.state = MoveState::kRetired;
-  status_.message = status_.address = "";
+  status_.state = state;
+  if (step == EndStep::kWait && volume) status_.message = status_.address = "";
+  if (state == MoveState::kRefused)
+    status_.message = fmt::format(
+        "another move has sealed the volume, and its copy {} may be newer: see "
+        "docs/guides/move-recovery.md",
+        volume->other_move());
   RETURN_IF_ERROR(report());
-  wait(seconds{1});
-  return {};
+  if (step == EndStep::kWait) wait(seconds{10});
+  return client_->execute(step);
 }
 
-Status MoveTask::serve() {
+Status MoveTask::serve(const v1::MoveState& source, MoveState state) {
   if (!listener_) {
     ASSIGN_OR_RETURN(listener_, services_.listen());
   }
-  ASSIGN_OR_RETURN(const auto source, client_->state());
   status_.address = services_.address;
-  if (source.sealed() || status_.state != MoveState::kQueued)
-    status_.state = source.sealed() ? MoveState::kSealed : MoveState::kServing;
+  if (source.sealed() || status_.state != MoveState::kQueued) status_.state = state;
   if (!source.thin() || source.sealed()) end_turn();
-  if (source.retired()) status_.state = MoveState::kRetired;
   if (Clock::now() - connected_at_ > kLongestSilence) {
     end_turn();
     if (status_.message.empty()) status_.message = "the target does not connect";
@@ -100,7 +105,7 @@ Result<v1::RoundOffer> MoveTask::await_round(const v1::RoundRequest& request, bo
   const auto deadline = Clock::now() + kLongestOfferWait;
   for (;;) {
     ASSIGN_OR_RETURN(const auto object, current());
-    RETURN_IF_ERROR(seal_if_permitted(object, request.synced()));
+    ASSIGN_OR_RETURN(const auto obstacle, seal_if_planned(object, request));
     const bool is_queued = is_thin && status_.state != MoveState::kSealed && !take_turn(request);
     // The last round would have to wait for one that begins between the end of a pod and the seal.
     const bool is_closing = !is_published(object) && Clock::now() - used_at_ < kIdleBeforeSeal;
@@ -110,10 +115,10 @@ Result<v1::RoundOffer> MoveTask::await_round(const v1::RoundRequest& request, bo
     auto offer = client_->offer(request, is_due, object.spec.move_to->bytes_per_second);
     // Not even an interrupted round resumes.
     if (offer && is_queued) offer->clear_name();
-    if (!offer || !offer->name().empty()) return offer;
+    if (!offer || !offer->name().empty() || offer->outdated()) return offer;
     const bool has_news = is_due && !offer->without_rounds().empty();
     if ((!request.synced() && !is_queued) || has_news || Clock::now() >= deadline) {
-      status_.message.clear();
+      status_.message = obstacle;
       return offer;
     }
     wait(seconds{1});
@@ -134,22 +139,30 @@ void MoveTask::end_turn() {
   if (std::exchange(has_turn_, false)) services_.full_rounds.release();
 }
 
-Status MoveTask::seal_if_permitted(const LogicalVolume& object, bool is_synced) {
+Result<bool> MoveTask::is_idle(const LogicalVolume& object) {
+  if (is_published(object)) return false;
+  if (Clock::now() - used_at_ >= kIdleBeforeSeal) return true;
+  ASSIGN_OR_RETURN(const auto body,
+                   services_.request({.path = kube::node_path(object.spec.node_name)}));
+  ASSIGN_OR_RETURN(const auto node, kube::parse_response(body));
+  return kube::bool_member(kube::member(node, "spec"), "unschedulable");
+}
+
+Result<std::string> MoveTask::seal_if_planned(const LogicalVolume& object,
+                                              const v1::RoundRequest& request) {
   const MoveAction action = object.spec.move_to->action;
   if (is_published(object)) used_at_ = Clock::now();
-  // The call also repairs a seal that a kill has interrupted.
-  if (status_.state != MoveState::kSealed && action != MoveAction::kSealNow) {
-    if (action != MoveAction::kSeal || !is_synced || is_published(object)) return {};
-    if (Clock::now() - used_at_ < kIdleBeforeSeal) {
-      ASSIGN_OR_RETURN(const auto body,
-                       services_.request({.path = kube::node_path(object.spec.node_name)}));
-      ASSIGN_OR_RETURN(const auto node, kube::parse_response(body));
-      if (!kube::bool_member(kube::member(node, "spec"), "unschedulable")) return {};
-    }
+  client::SourceObserved observed{.name = object.volume_id(), .request = request};
+  if (action == MoveAction::kSeal && status_.state != MoveState::kSealed) {
+    ASSIGN_OR_RETURN(observed.is_idle, is_idle(object));
   }
-  const Status sealed = client_->set_seal(Seal::SEAL_SET);
+  ASSIGN_OR_RETURN(observed.volume, client_->find());
+  const EndStep step = client::plan_source(action, observed).step;
+  if (step == EndStep::kRound) return "";
+  if (step != EndStep::kSeal) return fail(Code::kCancelled, "the source serves no more rounds");
+  const Status sealed = client_->execute(step);
   if (sealed) status_.state = MoveState::kSealed;
-  return sealed || sealed.error().reason == reason::kVolumeInUse ? Status{} : sealed;
+  return sealed || sealed.error().reason == reason::kVolumeInUse ? "" : sealed.error().message;
 }
 
 }  // namespace lvmd::reconciler

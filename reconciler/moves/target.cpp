@@ -7,40 +7,51 @@ namespace lvmd::reconciler {
 
 using std::chrono::seconds;
 
-Status MoveTask::receive(const LogicalVolume& object) {
-  ASSIGN_OR_RETURN(const auto target, client_->state());
-  status_.rounds = target.checkpoint().rounds();
-  if (target.complete())
-    status_ = {.id = status_.id, .state = MoveState::kComplete, .fingerprint = status_.fingerprint};
-  if (status_.state == MoveState::kUnreported) status_.state = MoveState::kCopying;
-  const bool has_rounds = status_.rounds >= client::kRoundsUntilSynced;
-  if (status_.state == MoveState::kCopying && status_.message.empty() && has_rounds)
-    status_.state = MoveState::kSynced;
-  // A failed verification has discarded the rounds.
-  if (status_.state == MoveState::kSynced && !has_rounds && status_.without_rounds.empty())
-    status_.state = MoveState::kCopying;
-  RETURN_IF_ERROR(report());
+Status MoveTask::work_as_target(const LogicalVolume& object, std::optional<v1::MoveState> volume) {
   const auto source = services_.store.reread({key_.group, object.spec.move_from});
   if (!source && source.error().code != Code::kNotFound) return std::unexpected(source.error());
   // Only csi-controller writes a spec, so this authenticates the source's object.
-  const bool is_served = source && source->spec.move_to &&
-                         source->spec.move_to->volume_id == status_.id &&
-                         source->spec.move_to->serves();
-  const MoveStatus peer = is_served ? move_status(*source, status_.id) : MoveStatus{};
-  if (peer.address.empty() || status_.state == MoveState::kComplete ||
-      status_.state == MoveState::kRefused) {
-    wait(seconds{Clock::now() - connected_at_ > kLongestSilence ? 10 : 1});
+  const bool is_linked =
+      source && source->spec.move_to && source->spec.move_to->volume_id == status_.id;
+  const MoveStatus peer = is_linked ? move_status(*source, status_.id) : MoveStatus{};
+  const auto [step, state] = client::plan_target(
+      {.volume = volume,
+       .source_action = is_linked ? std::optional{source->spec.move_to->action} : std::nullopt,
+       .source_state = peer.state,
+       .is_without_rounds = !status_.without_rounds.empty(),
+       .is_failing = !status_.message.empty(),
+       .is_refused = is_refused_});
+  status_.state = state;
+  status_.data_time.clear();
+  if (volume) {
+    status_.rounds = volume->checkpoint().rounds();
+    status_.data_time = volume->data_time();
+  }
+  if (is_usable(state) || (state == MoveState::kFilled && step == client::EndStep::kWait)) {
+    status_.message.clear();
+    status_.done_bytes = status_.total_bytes = status_.seconds_left = 0;
+  }
+  RETURN_IF_ERROR(report());
+  if (step != client::EndStep::kRound && step != client::EndStep::kWait)
+    return client_->execute(step);
+  if (step == client::EndStep::kWait || peer.address.empty()) {
+    // The source's object is not watched, and a pod waits for a filled target.
+    const auto idle = Clock::now() - connected_at_;
+    if (state == MoveState::kFilled && idle < seconds{10})
+      wait(std::chrono::milliseconds{50});
+    else
+      wait(seconds{idle > kLongestSilence ? 10 : 1});
     return {};
   }
 
-  if (!target.pool_problem().empty()) {
-    if (target.checkpoint().ByteSizeLong() == 0) status_.state = MoveState::kRefused;
-    return fail(Code::kResourceExhausted, "{}: extend it", target.pool_problem());
+  if (!volume->pool_problem().empty()) {
+    is_refused_ = volume->checkpoint().ByteSizeLong() == 0;
+    return fail(Code::kResourceExhausted, "{}: extend it", volume->pool_problem());
   }
-  const Status received = request_round(target, peer, source->spec.move_to->bytes_per_second);
-  if (!received && received.error().code == Code::kFailedPrecondition &&
-      received.error().reason.empty())
-    status_.state = MoveState::kRefused;
+  const Status received = request_round(*volume, peer, source->spec.move_to->bytes_per_second);
+  connected_at_ = Clock::now();
+  is_refused_ = !received && received.error().code == Code::kFailedPrecondition &&
+                received.error().reason.empty();
   return received;
 }
 
@@ -56,10 +67,7 @@ Status MoveTask::request_round(const v1::MoveState& target, const MoveStatus& pe
   RETURN_IF_ERROR(client::receive_message(*channel, offer, is_wanted));
   RETURN_IF_ERROR(client::check_fits(target, offer));
   if (!offer.name().empty()) return receive_round(offer, rate, *channel);
-  if (!offer.without_rounds().empty()) {
-    status_.without_rounds = offer.without_rounds();
-    status_.state = MoveState::kSynced;
-  }
+  if (!offer.without_rounds().empty()) status_.without_rounds = offer.without_rounds();
   status_.message.clear();
   // A source that responds at once must not make this a busy loop.
   wait(std::chrono::milliseconds{100});
@@ -78,7 +86,15 @@ Status MoveTask::receive_round(const v1::RoundOffer& offer, std::uint64_t rate,
   };
   auto reported_at = begin;
   std::optional<std::uint64_t> first_done;
+  std::uint64_t last_done = 0;
   RETURN_IF_ERROR(client_->receive(offer, rate, source, [&](const v1::Progress& progress) {
+    if (std::exchange(last_done, progress.done_bytes()) != progress.done_bytes())
+      connected_at_ = Clock::now();
+    // A connection can outlive its node, for example behind a proxy.
+    if (Clock::now() - std::max(begin, connected_at_) > kLongestSilence) {
+      status_.message = "the source has sent nothing for two minutes";
+      static_cast<void>(report());
+    }
     if (progress.total_bytes() == 0) return proceed();
     if (!first_done) first_done = progress.done_bytes();
     if (Clock::now() - reported_at < kMoveProgressInterval || progress.done_bytes() <= *first_done)

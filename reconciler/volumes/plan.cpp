@@ -78,7 +78,7 @@ VolumeStep plan_removal(const LogicalVolume& desired, const VolumeObserved& obse
     if (observed.imported->is_duplicate && !has_volume(desired)) return Abandon{};
     if (const auto& conflict = observed.imported->conflict) return UnmetPrecondition{*conflict};
   }
-  if (needs_confirmation(desired)) return await_confirmation(desired);
+  if (needs_confirmation(desired) && spare_of(desired).empty()) return await_confirmation(desired);
   if (!observed.removed && constraint.refusal) return refuse(desired, *constraint.refusal);
   if (!desired.removal_begun) return BeginRemoval{};  // [R-REC-3]
   if (observed.removed) return RemoveFinalizer{};

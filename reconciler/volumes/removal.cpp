@@ -28,8 +28,8 @@ Result<std::optional<ListedVolume>> find_anywhere(client::VolumeService& service
 }
 
 Status remove_from_any_class(client::VolumeService& service, const client::VolumeName& volume,
-                             const Key& object) {
-  Status removed = service.remove(volume);
+                             const Key& object, const client::MoveId& spare_of) {
+  Status removed = service.remove(volume, spare_of);
   if (removed || removed.error().code != Code::kNotFound ||
       removed.error().reason == reason::kUnknownDeviceClass)
     return removed;
@@ -39,7 +39,8 @@ Status remove_from_any_class(client::VolumeService& service, const client::Volum
   log::warning(
       fmt::format("{}: its volume is not in device class \"{}\" but in \"{}\"; removing {}",
                   to_string(object), volume.device_class, listed.device_class, listed.path));
-  Status elsewhere = service.remove({.name = listed.name, .device_class = listed.device_class});
+  Status elsewhere =
+      service.remove({.name = listed.name, .device_class = listed.device_class}, spare_of);
   if (!elsewhere && elsewhere.error().code == Code::kNotFound &&
       elsewhere.error().reason != reason::kUnknownDeviceClass)
     return {};

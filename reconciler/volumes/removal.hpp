@@ -20,7 +20,8 @@ namespace lvmd::reconciler {
 // Unavailable if the volume is not found and some class cannot be listed [R-DELETE-2]. Also fails
 // if lvmd does not know the volume's class [R-DELETE-3].
 [[nodiscard]] Status remove_from_any_class(client::VolumeService& service,
-                                           const client::VolumeName& volume, const Key& object);
+                                           const client::VolumeName& volume, const Key& object,
+                                           const client::MoveId& spare_of = {});
 
 // Removes the owner tag, if any, so that the volume is never removed as an orphan (a volume without
 // an object). Fails with Unavailable if the volume is not found and some class cannot be listed

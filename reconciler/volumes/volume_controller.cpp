@@ -210,7 +210,8 @@ Status VolumeController::run(const BeginRemoval& /*step*/) {
 // [R-DELETE-2]
 template <>
 Status VolumeController::run(const Remove& /*step*/) {
-  const Status removed = remove_from_any_class(service_, name(), object().key);
+  const Status removed =
+      remove_from_any_class(service_, name(), object().key, client::MoveId{spare_of(object())});
   // The object of a backup can come from a deleted node with other classes [C-NODE-2].
   if (!removed &&
       !(is_backed_up(object()) && removed.error().reason == reason::kUnknownDeviceClass))

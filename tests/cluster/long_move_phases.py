@@ -1,117 +1,37 @@
-"""The phases of a VolumeMove against the real control plane, with two replicas of csi-controller. The
-cases write what the nodes would report. The ids in brackets are rules of docs/internals/csi.md."""
+"""The phases of a VolumeMove against the real control plane, and the commands that its messages
+advise. tests/simulation has the orders of events. The ids in brackets are rules of
+docs/internals/csi.md."""
 
 from __future__ import annotations
 
-import json
 import tempfile
 from pathlib import Path
-from typing import Any
 
 from tests import documents
 from tests.e2e.kubernetes_document import run_block
 from tools.testbed import paths
 from tools.testbed.cluster import simulation
-from tools.testbed.cluster.moves import FEATURE, MOVES, Move, MovesReplica
-from tools.testbed.cluster.simulation import CLAIMS, GIB, NODES, PERSISTENT_VOLUMES, PODS, VOLUMES
+from tools.testbed.cluster.moves import MOVES, Move
+from tools.testbed.cluster.simulation import CLAIMS, GIB, NODES, PODS, VOLUMES
 from tools.testbed.kube import KubeError
-from tools.testbed.kube.client import Object
 
-from .simulated_case import SimulatedCase
+from .move_phases_case import DATA_TIME, REFUSAL, MovePhasesCase
 
-_CANCELLABLE = ("Pending", "Copying", "Synced", "Sealed")
-_NO_NEW_VOLUMES = [
-    {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy",
-     "metadata": {"name": "hold"}, "spec": {
-         "matchConstraints": {"resourceRules": [{
-             "apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"],
-             "resources": ["persistentvolumes"]}]},
-         "validations": [{"expression": "false", "message": "held by the case"}]}},
-    {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicyBinding",
-     "metadata": {"name": "hold"}, "spec": {"policyName": "hold", "validationActions": ["Deny"]}}]
+_DESTROY = "lvmd.io/destroy"
+_ACCEPT = "--complete --force"
+_UNBOUND = "oldObject.status.phase != 'Bound'"
 
 
-class Phases(SimulatedCase):
-    limit_seconds = 120.0
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.plane = self.fixture.plane
-        self.start(dict.fromkeys("ab", 100 * GIB) | {"small": GIB // 2, "old": 100 * GIB})
-        for node in ("a", "b", "small"):
-            self.client.must("PATCH", f"{NODES}/{node}", {"metadata": {"annotations": {FEATURE: "1"}}})
-        self.replicas = [MovesReplica(self.plane, self.fixture.token, name) for name in ("1", "2")]
-        for replica in self.replicas:
-            self.addCleanup(replica.stop)
-
-    def kill(self) -> None:
-        for replica in self.replicas:
-            replica.kill_and_start()
-
-    def report(self, name: str, state: str, **more: Any) -> None:
-        """Writes status.move of a LogicalVolume."""
-        found = self.read(VOLUMES, name)
-        move = found["spec"].get("moveTo", {}).get("volumeID", found["metadata"]["uid"])
-        self.client.must("PATCH", f"{VOLUMES}/{name}/status",
-                         {"status": {"move": {"id": move, "state": state, **more}}})
-
-    def action(self, volume: Object) -> str:
-        return str(self.read(VOLUMES, volume["source"])["spec"].get("moveTo", {}).get("action", ""))
-
-    def await_action(self, volume: Object, action: str) -> None:
-        self.wait(f"the action is {action}", lambda: self.action(volume) == action)
-
-    def begin(self, name: str, phase: str) -> tuple[Move, Object]:
-        """A move of a new claim from a to b in this phase, and its entry of status.volumes."""
-        source = self.used_volume(name, "a")["metadata"]["name"]
-        if phase == "Pending":
-            self.client.must("PATCH", f"{VOLUMES}/{source}", {"spec": {"size": "2Gi"}})
-        move = Move(self.plane, name).create([name], "b")
-        if phase == "Pending":
-            move.wait("Pending", "waiting for the end of its expansion")
-            return move, {"source": source}
-        [volume] = move.wait("Copying")["volumes"]
-        self.await_action(volume, "Sync")
-        if phase != "Copying":
-            self.report(volume["target"], "Synced")
-            self.await_action(volume, "Seal")
-        if phase == "Sealed":
-            self.report(volume["source"], "Sealed")
-        move.wait(phase)
-        return move, volume
-
-    def confirm_cancellation(self, volume: Object) -> None:
-        self.await_action(volume, "Stop")
-        self.kill()
-        self.assertNotIn("deletionTimestamp", self.read(VOLUMES, volume["target"])["metadata"])
-        self.report(volume["source"], "Stopped")
-        self.await_action(volume, "Unseal")
-        self.assertIn("deletionTimestamp", self.read(VOLUMES, volume["target"]).get(
-            "metadata", {"deletionTimestamp": ""}))
-        self.report(volume["source"], "Unsealed")
-        self.await_action(volume, "")
-
-    def finish(self, move: Move, volume: Object) -> None:
-        self.report(volume["target"], "Complete")
-        self.await_action(volume, "Retire")
-        self.report(volume["source"], "Retired")
-        move.wait("Done")
-        self.assert_has(volume, "target")
-
-    def assert_has(self, volume: Object, end: str) -> None:
-        found = self.read(VOLUMES, volume[end])
-        spec = self.read(PERSISTENT_VOLUMES, volume["persistentVolume"])["spec"]
-        self.assertEqual((spec["csi"]["volumeHandle"], spec["persistentVolumeReclaimPolicy"]),
-                         (found["metadata"]["uid"], "Delete"))
-        self.assertIn(json.dumps([found["spec"]["nodeName"]]), json.dumps(spec["nodeAffinity"]))
-        self.assertEqual(self.read(CLAIMS, volume["claim"])["status"]["phase"], "Bound")
-
+class Phases(MovePhasesCase):
     def test_a_kill_in_each_phase(self) -> None:
         """The worst moment is the one without a PersistentVolume. [C-MOVE-2, C-MOVE-3, C-MOVE-5,
         C-MOVE-6, C-MOVE-7]"""
-        move, volume = self.begin("data", "Pending")
+        source = self.used_volume("data", "a")["metadata"]["name"]
+        self.client.must("PATCH", f"{VOLUMES}/{source}", {"spec": {"size": "2Gi"}})
+        move = Move(self.plane, "data").create(["data"], "b")
+        move.wait("Pending", "waiting for the end of its expansion")
         self.kill()
-        self.client.must("PATCH", f"{VOLUMES}/{volume['source']}", {"spec": {"size": "1Gi"}})
+        self.client.must("PATCH", f"{VOLUMES}/{source}", {"spec": {"size": "1Gi"}})
         [volume] = move.wait("Copying")["volumes"]
         self.await_action(volume, "Sync")
         self.report(volume["target"], "Copying", bytesDone=1, totalBytes=4, secondsLeft=200)
@@ -135,85 +55,164 @@ class Phases(SimulatedCase):
         self.assertEqual(move.wait("Sealed", holds=lambda status: status["rounds"] == 7)["downtime"], "FollowsSize")
         self.kill()
 
-        policy = json.dumps({"apiVersion": "v1", "kind": "List", "items": _NO_NEW_VOLUMES})
-        self.plane.kubectl("create", "--filename=-", input=policy)
-        self.wait("the policy is in force", lambda: "held" in self.client.call(
-            "POST", f"{PERSISTENT_VOLUMES}?dryRun=All", {"metadata": {"name": "probe"}, "spec": self.read(
-                PERSISTENT_VOLUMES, volume["persistentVolume"])["spec"]}).message)
-        self.report(volume["target"], "Complete")
-        move.wait("Switching", "held by the case")
-        self.wait("the claim is Lost", lambda: self.read(CLAIMS, "data")["status"]["phase"] == "Lost")
+        self.fill(volume)
+        move.wait("Switching", "to retire the old volume")
         with self.assertRaisesRegex(KubeError, "comes too late"):
             move.change(cancel=True)
-        self.client.must("POST", PODS, simulation.pod("data", ["data"]))
         self.kill()
-        self.plane.kubectl("delete", "--filename=-", input=policy)
-        self.finish(move, volume)
-        self.assertEqual(self.node_of_pod("data"), "b")
-        self.assertEqual(move.phases(), [*_CANCELLABLE, "Switching", "Done"])
-        self.kill()
-        self.assertEqual(len(self.nodes.volumes("a")), 1)
-        move.delete()
-        self.wait("the old volume is removed", lambda: not self.nodes.volumes("a"))
-        self.assert_has(volume, "target")
-
-    def test_a_cancellation_in_each_phase(self) -> None:
-        """By the field, and by a deletion. The node of the target is down. [C-MOVE-4]"""
-        moves = [self.begin(f"{phase.lower()}-{way}", phase)
-                 for phase in _CANCELLABLE for way in ("field", "deletion")]
-        self.nodes.power_off("b")
-        for move, volume in moves:
-            if move.name.endswith("field"):
-                move.change(cancel=True)
-            else:
-                self.client.must("DELETE", f"{MOVES}/{move.name}")
-            if "target" in volume:
-                self.confirm_cancellation(volume)
-                self.assert_has(volume, "source")
-            self.wait("it has ended", lambda move=move: move.status().get("phase") in (None, "Cancelled"))
-        self.assertEqual(len(self.nodes.volumes("a")), len(moves))
-
-    def test_the_only_current_copy_survives_a_cancellation(self) -> None:
-        """etcd was restored after the switch. The source is retired or removed, or its node is gone
-        and the target reports late. [C-MOVE-4]"""
-        moves = [self.begin(name, "Synced") for name in ("retired", "lost", "gone")]
-        for move, volume in moves:
-            move.change(cancel=True)
-            self.await_action(volume, "Stop")
-        for move, volume in moves[:2]:
-            self.report(volume["source"], move.name.capitalize())
+        self.report(volume["source"], "Retired")
+        move.wait("Switching", "to make the new volume usable")
+        self.assert_has(volume, "source")
+        with self.policy(volume["persistentVolume"], "CREATE", "false"):
             self.report(volume["target"], "Complete")
-            move.wait("Done")
-        self.nodes.delete("a")
-        move, volume = moves[2]
-        move.wait("Cancelling", "may be the only copy")
-        self.report(volume["target"], "Complete")
-        for move, volume in moves:
-            move.wait("Done")
-            self.assert_has(volume, "target")
+            move.wait("Switching", REFUSAL)
+            self.wait("the claim is Lost", lambda: self.read(CLAIMS, "data")["status"]["phase"] == "Lost")
+            self.client.must("POST", PODS, simulation.pod("data", ["data"]))
+            self.kill()
+        move.wait("Done")
+        self.assertEqual(self.node_of_pod("data"), "b")
+        self.assertEqual(move.phases(), ["Pending", "Copying", "Synced", "Sealed", "Switching", "Done"])
+        self.kill()
+        self.release(move, volume)
+        self.assertEqual(self.nodes.volumes("a"), set())
 
-    def test_the_old_copy_outlives_the_claim_of_a_lost_node(self) -> None:
-        """The second move waits for the first. Another machine takes the name of the lost node.
-        [C-MOVE-1, C-MOVE-5]"""
+    def test_a_cancellation_needs_only_the_source(self) -> None:
+        """By the command of the message. The node of the target is down. [C-MOVE-4]"""
         move, volume = self.begin("data", "Sealed")
-        self.report(volume["target"], "Complete")
-        move.wait("Switching", "to retire the old")
-        back = Move(self.plane, "back").create(["data"], "a")
-        back.wait("Pending", "the end of VolumeMove data")
-        back.delete()
+        self.nodes.power_off("b")
+        self.report(volume["source"], "Sealed", message="the target does not connect")
+        self.follow(move, "data", "delete --wait=false volumemove")
+        self.unseal(volume)
+        self.wait("the move is gone", lambda: not move.read())
+        annotations = self.read(VOLUMES, volume["target"])["metadata"]["annotations"]
+        self.assertEqual(annotations["lvmd.io/spare-of"], volume["targetVolumeID"])
+        self.assertNotIn(_DESTROY, annotations)
+
+    def test_the_old_copy_outlives_the_claim_of_a_replaced_node(self) -> None:
+        """Another machine takes the name of the new node. [C-MOVE-5]"""
+        move, volume = self.begin("data", "Sealed")
         self.finish(move, volume)
         self.nodes.delete("b")
-        self.client.must("DELETE", f"{CLAIMS}/data")
-        self.wait("the target is being deleted",
-                  lambda: "deletionTimestamp" in self.read(VOLUMES, volume["target"])["metadata"])
-        move.wait("Done", "node b was deleted")
         self.nodes.add({"b": 100 * GIB})
-        self.wait("the target is gone", lambda: self.nodes.power_on("b", 100 * GIB)
-                  or not self.read(VOLUMES, volume["target"]))
+        self.client.must("DELETE", f"{CLAIMS}/data")
+        self.wait("the target is gone", lambda: not self.read(VOLUMES, volume["target"]))
+        self.client.must("DELETE", f"{MOVES}/data")
+        move.wait("Done", "may be the only copy")
+        self.await_passes()
+        self.assertFalse(self.is_deleted(volume["source"]))
+        self.follow(move, "data", _DESTROY)
+        self.await_end(move, volume["source"])
+
+    def test_the_copy_outlives_the_claim_of_a_lost_source(self) -> None:
+        """One copy is accepted, and the other one destroyed. [C-MOVE-4]"""
+        moves = [self.begin(name, "Synced") for name in ("wanted", "unwanted")]
+        self.nodes.delete("a")
+        for move, _ in moves:
+            self.client.must("DELETE", f"{CLAIMS}/{move.name}")
+        for move, volume in moves:
+            [now] = move.wait("Failed", f"its copy {volume['target']} stays")["volumes"]
+            self.assertEqual((now["phase"], now["copyTime"]), ("Cancelled", DATA_TIME))
+        self.client.must("DELETE", f"{MOVES}/unwanted")
+        self.await_passes()
+        self.assertEqual([self.is_deleted(volume["target"]) for _, volume in moves], [False, False])
+
+        move, volume = moves[1]
+        self.follow(move, "unwanted", _DESTROY)
+        self.await_end(move, volume["target"])
+        move, volume = moves[0]
+        self.assertIn(volume["targetVolumeID"], self.advice(move, "wanted", _ACCEPT))
+        self.report(volume["target"], "Accepted")
+        self.advice(move, "wanted", f"lvmctl export {volume['targetVolumeID']} --claims --claim default/wanted")
+        move.delete()
+        self.assertFalse(self.is_deleted(volume["target"]))
+
+    def test_each_claim_of_a_lost_source_reaches_an_end(self) -> None:
+        """After a cancellation, one copy is accepted, and the other claim deleted. [C-MOVE-3,
+        C-MOVE-4, C-MOVE-5]"""
+        move, _ = self.begin("kept", "Synced", "dropped")
+        kept, dropped = move.status()["volumes"]
+        self.nodes.power_off("a")
+        move.change(cancel=True)
+        self.follow(move, "kept", "delete node")
+        move.wait("Cancelling", "its volume is lost")
+        self.assertIn(kept["targetVolumeID"], self.advice(move, "kept", _ACCEPT))
+        self.report(kept["target"], "Accepted")
+        self.client.must("DELETE", f"{CLAIMS}/dropped")
+        self.assertEqual([one["phase"] for one in move.wait("Cancelled")["volumes"]], ["Done", "Cancelled"])
+        self.assert_has(kept, "target")
+        self.client.must("DELETE", f"{MOVES}/kept")
+        self.await_passes()
+        for claim, copy in (("kept", kept["source"]), ("dropped", dropped["target"])):
+            self.assertFalse(self.is_deleted(copy))
+            self.follow(move, claim, _DESTROY)
+        self.await_end(move, dropped["target"])
+        self.assert_has(kept, "target")
+
+    def test_a_policy_keeps_bound_volumes(self) -> None:
+        """It exists before one move, and comes during another one. [C-MOVE-1, C-MOVE-3]"""
+        self.used_volume("early", "a")
+        move, volume = self.begin("late", "Sealed")
+        with self.policy(volume["persistentVolume"], "DELETE", _UNBOUND):
+            Move(self.plane, "early").create(["early"], "b").wait("Failed", REFUSAL)
+            self.assertEqual(self.nodes.volumes("b"), {volume["targetVolumeID"]})
+            self.report(volume["target"], "Filled")
+            self.unseal(volume)
+            move.wait("Failed", REFUSAL)
+        self.assertNotIn("Switching", move.phases())
+
+    def test_a_pod_on_the_old_node_is_named(self) -> None:
+        """It comes during the seal, without a cordon. [C-MOVE-3]"""
+        move, volume = self.begin("data", "Sealed")
+        self.client.must("POST", PODS, simulation.pod("late", ["data"]))
+        self.assertEqual(self.node_of_pod("late"), "a")
+        self.fill(volume)
+        self.hand_over(volume)
+        move.wait("Switching", "pod late is bound to node a")
+        self.follow(move, "data", "delete pod")
+        move.wait("Done")
+        self.client.must("POST", PODS, simulation.pod("late", ["data"]))
+        self.assertEqual(self.node_of_pod("late"), "b")
+
+    def test_an_evicted_pod_of_a_lost_node_is_named(self) -> None:
+        """No kubelet confirms its end, so a StatefulSet would not replace it. [C-MOVE-3]"""
+        move, volume = self.begin("data", "Synced")
+        pod = simulation.pod("evicted", ["data"])
+        pod["spec"] |= {"nodeName": "a", "terminationGracePeriodSeconds": 30}
+        self.client.must("POST", PODS, pod)
+        self.nodes.power_off("a")
+        self.client.must("DELETE", f"{PODS}/evicted")
+        self.report(volume["target"], "Accepted")
+        self.follow(move, "data", "delete pod")
+        move.wait("Done")
+        self.assertEqual(self.read(PODS, "evicted"), {})
+
+    def test_the_status_of_version_0_2_0(self) -> None:
+        """Its claims have neither a phase nor the ID of their target. [C-MOVE-2, C-MOVE-5]"""
+        moves = synced, done, lost = [self.begin(name, "Synced") for name in ("synced", "done", "lost")]
+        for move, volume in moves[1:]:
+            self.finish(move, volume)
+        for replica in self.replicas:
+            replica.process.kill()
+        for move, volume in moves:
+            old = {key: volume[key] for key in ("claim", "persistentVolume", "source", "sourceVolumeID",
+                                                "sourceNode", "target")}
+            self.client.must("PATCH", f"{MOVES}/{move.name}/status",
+                             {"status": {"volumes": [old | {"sourceUID": volume["sourceVolumeID"]}]}})
+        self.client.must("DELETE", f"{VOLUMES}/{lost[1]['target']}")
+        self.wait("the target is gone", lambda: not self.read(VOLUMES, lost[1]["target"]))
+        for replica in self.replicas:
+            replica.start()
+        synced[0].wait("Synced", holds=lambda status: status["volumes"] == [synced[1]])
+        self.finish(*synced)
+        self.release(*done)
+        self.assertIn(lost[1]["source"], self.advice(lost[0], "lost", _DESTROY))
+
+    def await_passes(self) -> None:
+        """Returns when a replica has examined each move again, because it runs its passes in order."""
         self.kill()
-        # The replicas run their passes in order.
-        Move(self.plane, "later").create(["data"], "a").wait("Failed")
-        self.assertNotIn("deletionTimestamp", self.read(VOLUMES, volume["source"])["metadata"])
+        later = Move(self.plane, "later").create(["none"], "b")
+        later.wait("Failed")
+        later.delete()
 
     def test_the_return_to_the_old_copy(self) -> None:
         """By the commands of the guide. [C-MOVE-5]"""
@@ -225,7 +224,7 @@ class Phases(SimulatedCase):
         self.assertEqual(said.returncode, 0, said.stdout)
         move.delete()
         self.await_action(volume, "")
-        self.assertNotIn("deletionTimestamp", self.read(VOLUMES, volume["source"])["metadata"])
+        self.assertFalse(self.is_deleted(volume["source"]))
         self.assert_has(volume, "source")
 
     def test_a_new_move_continues_an_abandoned_one(self) -> None:
@@ -237,15 +236,6 @@ class Phases(SimulatedCase):
         again = Move(self.plane, "again").create(["data"], "b")
         self.assertEqual(again.wait("Sealed")["volumes"], [volume])
         self.finish(again, volume)
-
-    def test_the_deletion_of_a_claim_removes_both_copies(self) -> None:
-        """During the move, and after it. [C-MOVE-4, C-MOVE-5]"""
-        running, done = self.begin("running", "Copying"), self.begin("done", "Sealed")
-        self.finish(*done)
-        for move, _ in (running, done):
-            self.client.must("DELETE", f"{CLAIMS}/{move.name}")
-        running[0].wait("Failed", "deleted")
-        self.wait("no volume is left", lambda: not self.client.items(VOLUMES))
 
     def test_an_expansion_before_the_copy(self) -> None:
         """It comes while the node of the target is down. [C-MOVE-2]"""
@@ -279,8 +269,8 @@ class Phases(SimulatedCase):
                 here.change(**change)
         move, volume = self.begin("sectors", "Copying")
         self.report(volume["target"], "Refused", message="other sectors")
-        self.confirm_cancellation(volume)
-        move.wait("Failed", "claim sectors: other sectors")
+        self.unseal(volume)
+        move.wait("Failed", "claim sectors: a node refuses the move: other sectors")
 
     def test_the_plan_for_a_node(self) -> None:
         """lvmctl retire-node keeps the claims of a pod together. [C-MOVE-8]"""
@@ -300,10 +290,3 @@ class Phases(SimulatedCase):
         self.assertEqual(said.returncode, 1, said.stdout)
         self.assertRegex(said.stdout, "default/arriving .*has this node as its target")
         self.assertNotIn("without a claim", said.stdout)
-
-    def remove_everything(self) -> None:
-        for move in self.client.items(MOVES):
-            path = f"{MOVES}/{move['metadata']['name']}"
-            self.client.call("PATCH", path, {"metadata": {"finalizers": None}})
-            self.client.call("DELETE", path)
-        super().remove_everything()

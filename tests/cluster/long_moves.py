@@ -9,9 +9,7 @@ import subprocess
 import tempfile
 
 from tests import documents
-from tests.e2e.kubernetes_document import run_block
 from tests.e2e.online_snapshots import CLASS as STORED
-from tools.testbed import paths
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.fixture import VOLUME_GROUP, lvmd_yaml
@@ -21,16 +19,10 @@ from tools.testbed.cluster.logical_volume import LogicalVolume
 from tools.testbed.cluster.moves import MOVES, Move
 from tools.testbed.cluster.objects import PATH
 
-from . import postgres
 from .moves_case import MovesCase
 from .two_nodes_case import CHECK, WRITE
 
-# psql prints a row after its commit, into a file of the node. The pod ends by SIGKILL.
-_LOAD = """
-(until psql -c 'create table if not exists t (id uuid primary key, filler text)'; do sleep 1; done
- yes "insert into t select gen_random_uuid(), repeat('x', 999) returning id; select pg_sleep(0.2);" |
-   psql -qAt >>/acks/file) &
-"""
+_MIB = 1 << 20
 _MORE_CLASSES = f"""\
   - {{name: small, volume-group: {VOLUME_GROUP}, type: thin, spare-gb: 0,
       thin-pool: {{name: small, overprovision-ratio: 99}}}}
@@ -39,32 +31,13 @@ _MORE_CLASSES = f"""\
 
 
 class Moves(MovesCase):
-    def follow(self, block: str, **variables: str) -> str:
-        done = run_block(self.fixture.plane, f"PATH=$PATH:{paths.INSTALL_TREE}/usr/bin\n{block}", **variables)
-        say(done.stdout)
-        self.assertEqual(done.returncode, 0, done.stdout)
-        return done.stdout
-
     def test_a_database_moves_away_and_back(self) -> None:
         """Encrypted, with limits and under load, by the commands of the guide. [C-MOVE-2, C-MOVE-3,
         C-MOVE-5, C-MOVE-8, R-MOVE-1, R-MOVE-3]"""
         for each in objects.storage_class(self.name, {"device-class": "thin", "write-iops": "9000"}, "key"):
             self.create(each)
-        made = objects.stateful_set("db", _LOAD + postgres.SERVER, objects.claim("data", self.name, "1Gi"), 1)
-        spec = made["spec"]["template"]["spec"]
-        postgres.equip(spec, self.fixture.postgres)
-        spec["volumes"].append({"name": "acks", "hostPath": {"path": "/run/acks"}})
-        spec["containers"][0]["volumeMounts"].append({"name": "acks", "mountPath": "/acks"})
-        for node in self.fixture.nodes:
-            node.node.shell("install -d -m 777 /run/acks")
-            self.addCleanup(self.wait_for_volumes, node)
-        self.addCleanup(self.kubectl, "delete", "pvc", "data-db-0")
-        self.cordon(self.second)
-        self.create(made)
-        self.await_commits(0)
-        claim = Claim(self.fixture.plane, "data-db-0")
+        claim = self.start_database(self.name)
         before = claim.logical_volume()["spec"]
-        self.uncordon(self.second)
 
         self.addCleanup(self.uncordon, self.first)
         self.assertIn("Now run `kubectl drain", self.follow(
@@ -90,22 +63,88 @@ class Moves(MovesCase):
         self.wait_for_volumes(self.first, claim.handle())
         self.wait_for_volumes(self.second)
 
-    def acknowledged(self, node: int) -> set[str]:
-        return {line for line in self.fixture.nodes[node].node.run("cat /run/acks/file")[1].split()
-                if len(line) == 36}
-
-    def await_commits(self, node: int) -> None:
-        count = len(self.acknowledged(node)) + 5
-        self.eventually("the database commits", lambda: len(self.acknowledged(node)) > count,
-                        lambda: self.kubectl("logs", "db-0"))
-
     def check_database(self, claim: Claim, node: int) -> None:
         self.await_commits(node)
         claim.follow_move()
         self.assertEqual(self.pod("db-0")["spec"]["nodeName"], self.fixture.nodes[node].name)
         acknowledged = self.acknowledged(0) | self.acknowledged(1)
-        self.assertEqual(acknowledged - set(self.in_pod("psql -Atc 'select id from t'", "db-0").split()), set())
+        self.assertEqual(acknowledged - set(self.sql("select id from t").split()), set())
         say(f"the database has all {len(acknowledged)} acknowledged commits")
+
+    def test_a_power_cut_of_the_source_during_a_round(self) -> None:
+        """The accepted copy has the previous round. [C-MOVE-3, C-MOVE-5, R-MOVE-1, P-MOVE-8]"""
+        claim = self.start_database(THIN)
+        old = claim.handle()
+        self.sql("create table before as select generate_series(1, 20000) as id; create index on before (id)")
+        acknowledged = self.acknowledged(0)
+        move = self.move(claim, self.second, rateLimit="unlimited")
+        move.wait("Synced")
+
+        # One slow round has to copy all of this.
+        self.second.reconciler.stop()
+        move.change(rateLimit="1Mi")
+        self.sql("update before set id = -id; checkpoint")
+        self.in_pod(f"head -c 1048576 /dev/urandom >/tmp/mib; for i in $(seq 200); do cat /tmp/mib; done "
+                    f">{PATH}/ballast; sync", "db-0")
+        self.second.reconciler.start()
+        [volume] = move.wait("Synced", holds=lambda status: status["totalBytes"] > 200 * _MIB
+                             and status["bytesDone"] > 16 * _MIB)["volumes"]
+        self.addCleanup(self.first.power_on)
+        self.first.power_off()
+        # QEMU's network answers keepalives for a machine that is off, so the stream stays open.
+        move.wait("Copying", "has sent nothing")
+        self.assertEqual(move.status()["volumes"][0]["copyTime"], volume["copyTime"])
+
+        self.assertIn(volume["copyTime"], self.second.node.shell(self.advice(move, claim, "--complete --force")))
+        self.follow(self.advice(move, claim, "delete pod"))
+        self.assertEqual(move.wait("Done")["volumes"][0]["copyTime"], volume["copyTime"])
+        self.await_commits(1)
+        self.assertEqual(self.pod("db-0")["spec"]["nodeName"], self.second.name)
+        self.in_pod(f"pg_amcheck --install-missing --heapallindexed && test ! -e {PATH}/ballast", "db-0")
+        self.assertEqual(self.sql("select min(id), count(*) from before"), "1|20000")
+        self.assertLessEqual(acknowledged, set(self.sql("select id from t").split()))
+
+        self.kubectl("delete", "volumemove", move.name, "--wait=false")
+        self.first.power_on()
+        self.kubectl("wait", str(claim.object), "--for=jsonpath={.status.move.state}=Stopped", "--timeout=300s")
+        move.wait("Done", "may be the newest copy")
+        self.wait_for_volumes(self.first, old)
+        self.follow(self.advice(move, claim, "lvmd.io/destroy"))
+        self.wait_for_volumes(self.first)
+
+    def test_a_kept_copy_gets_a_claim(self) -> None:
+        """Its claim was deleted while the source did not answer. Once the copy has been usable, no
+        move can remove it. [C-MOVE-4, R-MOVE-7]"""
+        claim = self.raw_claim(THIN, 8, 4)
+        expected = self.digest(self.first, claim.handle())
+        self.hold_open(claim)
+        move = self.move(claim, self.second)
+        [volume] = move.wait("Synced")["volumes"]
+        self.addCleanup(self.first.reconciler.start)
+        self.first.reconciler.stop()
+        claim.delete()
+        move.wait("Failed", "its volume is lost")
+        self.close()
+        self.first.reconciler.start()
+        self.wait_for_volumes(self.first)
+
+        self.second.node.shell(self.advice(move, claim, "--complete --force"))
+        self.kubectl("apply", "--filename=-", input=self.second.node.shell(self.advice(move, claim, "lvmctl export")))
+        claim = Claim(self.fixture.plane, claim.name)
+        self.wait_until_bound(claim)
+        move.delete()
+        name, handle = claim.read()["spec"]["volumeName"], volume["targetVolumeID"]
+        self.assertEqual(self.kubectl("get", "pv", name, "--output=jsonpath={.spec.csi.volumeHandle}"), handle)
+
+        claim.delete()
+        self.kubectl("delete", "pv", name)
+        copy = LogicalVolume(self.fixture.plane, volume["target"])
+        copy.annotate("lvmd.io/spare-of", handle)
+        copy.delete()
+        self.eventually("the node refuses", lambda: "may have newer data" in str(copy.read()), copy.read)
+        self.assertEqual(self.digest(self.second, handle), expected)
+        copy.annotate("lvmd.io/destroy", handle)
+        self.wait_for_volumes(self.second)
 
     def kill_everything(self) -> None:
         self.fixture.replica.kill_and_start()
@@ -157,7 +196,7 @@ class Moves(MovesCase):
         target = LogicalVolume(self.fixture.plane, move.status()["volumes"][0]["target"])
         self.kubectl("patch", "logicalvolumes.topolvm.io", claim.volume_name, "--type=merge",
                      '--patch={"spec": {"moveTo": {"bytesPerSecond": 0}}}')
-        self.kubectl("wait", str(target), "--for=jsonpath={.status.move.state}=Complete", "--timeout=300s")
+        self.kubectl("wait", str(target), "--for=jsonpath={.status.move.state}=Filled", "--timeout=300s")
         self.first.reconciler.kill()
         self.fixture.replica.start()
         move.wait("Switching", "to retire the old")
@@ -166,6 +205,7 @@ class Moves(MovesCase):
         move.wait("Done")
         claim.follow_move()
         self.assertEqual(self.digest(self.second, claim.handle()), expected)
+        self.wait_for_volumes(self.second, claim.handle())
         self.assertNotIn("round", self.first.node.shell(f"lvs -o tags {VOLUME_GROUP}"))
 
     def assert_strangers_get_nothing(self, move_id: str) -> None:
@@ -184,7 +224,8 @@ class Moves(MovesCase):
                     stream.recv(1)
 
     def test_cancellations(self) -> None:
-        """Then the thick volume moves into a thin class. [C-MOVE-4, R-MOVE-4, R-MOVE-5]"""
+        """Of a running round, of a queued one, and while sealed. Then the thick volume moves into a
+        thin class. [C-MOVE-4, R-MOVE-4, R-MOVE-5]"""
         thin, thick = self.raw_claim(THIN, 64, 48), self.raw_claim(THICK, 48, 48, "-thick")
         self.hold_open(thin)
         self.cordon(self.first)
@@ -196,9 +237,6 @@ class Moves(MovesCase):
         for move in (queued, copying):
             move.change(cancel=True)
             move.wait("Cancelled")
-        synced = self.move(thin, self.second, "-synced")
-        self.assertEqual(synced.wait("Synced")["downtime"], "FollowsWrites")
-        synced.delete()
 
         expected = self.digest(self.first, thick.handle())
         sealed = self.move(thick, self.second, "-sealed", rateLimit="1Mi")
@@ -211,11 +249,6 @@ class Moves(MovesCase):
         self.second.reconciler.start()
         self.wait_for_volumes(self.first, thin.handle(), thick.handle(), small.handle())
         self.wait_for_volumes(self.second)
-        lost = self.move(thin, self.second, "-lost")
-        target = LogicalVolume(self.fixture.plane, lost.wait("Synced")["volumes"][0]["target"])
-        handle = self.kubectl("get", str(target), "--output=jsonpath={.status.volumeID}")
-        self.second.node.shell(f"until lvremove -qfy {VOLUME_GROUP}/{handle}; do sleep 1; done")
-        lost.wait("Failed", handle)
         self.move(thick, self.second, deviceClass="thin").wait("Done")
         thick.follow_move()
         self.assertEqual(self.digest(self.second, thick.handle()), expected)

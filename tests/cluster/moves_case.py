@@ -7,17 +7,26 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from tests.e2e.kubernetes_document import run_block
 from tests.system.long_postgres import copy_postgres
 from tools.testbed import paths
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.cluster_node import ClusterNode
 from tools.testbed.cluster.fixture import VOLUME_GROUP
-from tools.testbed.cluster.fixtures import kept
+from tools.testbed.cluster.fixtures import kept, say
 from tools.testbed.cluster.moves import Move, MovesFixture
 
+from . import postgres
 from .two_nodes_case import TwoNodesCase
 from .two_nodes_fixture import TwoNodesFixture
+
+# psql prints a row after its commit, into a file of the node. The pod ends by SIGKILL.
+_LOAD = """
+(until psql -c 'create table if not exists t (id uuid primary key, filler text)'; do sleep 1; done
+ yes "insert into t select gen_random_uuid(), repeat('x', 999) returning id; select pg_sleep(0.2);" |
+   psql -qAt >>/acks/file) &
+"""
 
 
 class DatabaseFixture(MovesFixture, TwoNodesFixture):
@@ -93,3 +102,44 @@ class MovesCase(TwoNodesCase):
     def wait_for_volumes(self, node: ClusterNode, *handles: str) -> None:
         self.eventually(f"{node.name} has only {handles}",
                         lambda: set(self.volumes(node)) == {"pool", *handles}, lambda: self.volumes(node))
+
+    def follow(self, block: str, **variables: str) -> str:
+        done = run_block(self.fixture.plane, f"PATH=$PATH:{paths.INSTALL_TREE}/usr/bin\n{block}", **variables)
+        say(done.stdout)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        return done.stdout
+
+    def advice(self, move: Move, claim: Claim, words: str) -> str:
+        """Waits until the message of the claim has a command with these words, and returns it."""
+        command = self.eventually(f"the move advises {words}", lambda: move.advice(claim.name, words), move.status)
+        say(f"the move advises: {command}")
+        return str(command)
+
+    def start_database(self, storage_class: str) -> Claim:
+        """PostgreSQL under load, in the pod db-0 on the first node."""
+        made = objects.stateful_set("db", _LOAD + postgres.SERVER, objects.claim("data", storage_class, "1Gi"), 1)
+        spec = made["spec"]["template"]["spec"]
+        postgres.equip(spec, self.fixture.postgres)
+        spec["volumes"].append({"name": "acks", "hostPath": {"path": "/run/acks"}})
+        spec["containers"][0]["volumeMounts"].append({"name": "acks", "mountPath": "/acks"})
+        for node in self.fixture.nodes:
+            node.node.shell("rm -rf /run/acks; install -d -m 777 /run/acks")
+            self.addCleanup(self.wait_for_volumes, node)
+        self.addCleanup(self.kubectl, "delete", "pvc", "data-db-0")
+        self.cordon(self.second)
+        self.create(made)
+        self.await_commits(0)
+        self.uncordon(self.second)
+        return Claim(self.fixture.plane, "data-db-0")
+
+    def sql(self, statements: str) -> str:
+        return self.in_pod(f"psql -Atc '{statements}'", "db-0")
+
+    def acknowledged(self, node: int) -> set[str]:
+        return {line for line in self.fixture.nodes[node].node.run("cat /run/acks/file")[1].split()
+                if len(line) == 36}
+
+    def await_commits(self, node: int) -> None:
+        count = len(self.acknowledged(node)) + 5
+        self.eventually("the database commits", lambda: len(self.acknowledged(node)) > count,
+                        lambda: self.kubectl("logs", "db-0"))

@@ -16,7 +16,7 @@ class Moves(RecoveryCase):
 
     def test_a_claim_moves_to_another_class(self) -> None:
         """Through all phases, and through TLS. [C-CLI-17, C-MOVE-1, C-MOVE-2, C-MOVE-3, C-MOVE-5,
-        R-CLI-16, R-MOVE-1, R-MOVE-2, R-MOVE-3]"""
+        R-CLI-16, R-MOVE-1, R-MOVE-2, R-MOVE-3, R-MOVE-6, R-MOVE-7]"""
         plane = self.fixture.plane
         self.addCleanup(MovesReplica(plane, self.fixture.controller.token).stop)
         claim = self.written_claim(storage_class=AT_ONCE)

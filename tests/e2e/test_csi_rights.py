@@ -202,6 +202,11 @@ class CsiRights(RightsCase):
             "preconditions": {"uid": made["metadata"]["uid"]}}))
         self.assertIsNone(volume.read())
 
+    def test_the_annotations_of_a_move_are_written(self) -> None:
+        """[C-RIGHT-2]"""
+        self.assert_allowed(self.ask("PATCH", f"{VOLUMES}/{self.existing().name}", {"metadata": {
+            "annotations": {"lvmd.io/spare-of": "id", "lvmd.io/confirm-requested-at": "now"}}}))
+
     def test_nodes_are_listed(self) -> None:
         """[C-RIGHT-1]"""
         self.assert_allowed(self.ask("GET", "/api/v1/nodes"))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -10,73 +9,21 @@ import pytest
 from tests import documents
 from tools.testbed.grpc_call import call
 
-from .disk_host import DISKS, DiskHost, disk_host
-from .lvmctl_host import CONFIG, FAILED, MIB, MOUNTS, NOT_FOUND, UNAVAILABLE
-
-_CLASSES = f"""\
-device-classes:
-  - {{name: thick, volume-group: vg, default: true, spare-gb: 0, erase: zero}}
-  - {{name: thin, volume-group: vg, type: thin,
-      thin-pool: {{name: pool0, overprovision-ratio: 9999}}}}
-  - {{name: far, volume-group: far, type: thin, thin-pool: {{name: wide, overprovision-ratio: 9999}}}}
-  - {{name: small, volume-group: far, type: thin, thin-pool: {{name: small, overprovision-ratio: 9}}}}
-  - {{name: sectors, volume-group: vg4k, spare-gb: 0}}
-mount-roots: [{MOUNTS}]
-io-limit-cgroups: [/sys/fs/cgroup/limited.slice]
-"""
-# The pool `wide` has larger chunks than `pool0`, and shows the old data of a new chunk.
-_GROUPS = f"""set -e
-vgcreate -q far {DISKS[1]}
-lvcreate -qy --type thin-pool -L 256M -c 512K -Zn -n wide far
-lvcreate -qy --type thin-pool -L 16M -n small far
-lvchange -q --errorwhenfull y far/small
-lvcreate -qy -V 64M -n earlier -T far/wide
-yes | dd of=/dev/far/earlier bs=4M count=16 iflag=fullblock oflag=direct
-lvremove -qfy far/earlier
-truncate -s 64M /root/disk4k
-vgcreate -q vg4k $(losetup --find --show --sector-size 4096 /root/disk4k)
-systemctl start limited.slice
-"""
+from .disk_host import DISKS, DiskHost
+from .lvmctl_host import FAILED, MIB, NOT_FOUND, UNAVAILABLE
+from .move_host import advised, digest, finish, in_sync, move_host, old_copy, raw, reboot, start
 
 
 @pytest.fixture(scope="module")
 def host() -> Iterator[DiskHost]:
-    with disk_host(1, "--pool-size 512Mi") as node:
-        node.shell(_GROUPS)
-        node.write(CONFIG, _CLASSES)
-        node.restart()
+    with move_host() as node:
         yield node
 
 
-def digest(host: DiskHost, path: str, mib: int) -> str:
-    return host.shell(f"dd if={path} bs=1M count={mib} iflag=direct status=none | md5sum")
-
-
-def raw(host: DiskHost, name: str, mib: int, device_class: str = "thin") -> str:
-    """Creates a volume that is full of random data, and returns its digest."""
-    host.ctl(f"create {name} {mib}Mi --class {device_class}")
-    path = host.json(f"describe {name}")["path"]
-    host.shell(f"dd if=/dev/urandom of={path} bs=1M count={mib} iflag=fullblock oflag=direct")
-    return digest(host, path, mib)
-
-
-def start(host: DiskHost, words: str, until: str) -> None:
-    """Starts a move in the background, and waits until it prints the text."""
-    host.shell("rm -f /root/move /root/code; systemd-run --collect --unit move sh -c "
-               f"'lvmctl move {words} >/root/move 2>&1; echo $? >/root/code'")
-    host.until(f"cat /root/move; grep '{until}' /root/move || test -s /root/code")
-    assert until in (said := host.shell("cat /root/move")), said
-
-
-def finish(host: DiskHost) -> str:
-    host.until("cat /root/move; test -s /root/code")
-    said = host.shell("cat /root/move")
-    assert host.shell("cat /root/code") == "0", said
-    return said
-
-
-def old_copy(said: str) -> str:
-    return re.findall("`lvmctl remove (.*?)`", said)[0]
+def old_data(host: DiskHost, path: str) -> str:
+    """Activates an old copy, so that a case can read it. Returns the path."""
+    host.shell(f"set -e; test ! -e {path}; lvchange -q -ay -K {path}")
+    return path
 
 
 def test_the_guide(host: DiskHost) -> None:
@@ -109,7 +56,7 @@ def test_an_encrypted_volume_under_a_writer(host: DiskHost) -> None:
     host.ctl("unmount busy")
     old = old_copy(finish(host))
     assert host.volumes() == before | {old}
-    assert digest(host, "/dev/far/busy", 999) == digest(host, f"/dev/vg/{old}", 999)
+    assert digest(host, "/dev/far/busy", 999) == digest(host, old_data(host, f"/dev/vg/{old}"), 999)
     assert host.json("describe busy")["ioLimits"] == host.json(f"describe {old}")["ioLimits"]
     host.ctl("mount busy --key-file /root/key")
     assert host.shell(f"md5sum {target}/[0-9]* {target}/last") == files
@@ -126,10 +73,10 @@ def test_a_terabyte_stays_sparse(host: DiskHost) -> None:
     start(host, "sparse --class far", "in sync")
     host.shell("; ".join([write.format("urandom", 333, 1), write.format("zero", 3, 2),
                           "blkdiscard -f -o 1088K -l 3M /dev/vg/sparse; systemctl stop holder"]))
-    old = old_copy(finish(host))
+    old = old_data(host, f"/dev/vg/{old_copy(finish(host))}")
     for part in ("count=400", f"skip={last - 20}"):
         read = f"dd bs=64K {part} iflag=direct status=none if="
-        assert host.shell(f"{read}/dev/far/sparse | md5sum") == host.shell(f"{read}/dev/vg/{old} | md5sum")
+        assert host.shell(f"{read}/dev/far/sparse | md5sum") == host.shell(f"{read}{old} | md5sum")
     assert int(host.shell("dmsetup status far-sparse").split()[3]) * 512 < 20 * MIB
 
 
@@ -176,9 +123,9 @@ def test_a_kill_at_any_step_of_the_worker(host: DiskHost) -> None:
 def test_a_full_target_pool_and_a_cancellation(host: DiskHost) -> None:
     """[P-MOVE-2, P-MOVE-7] The pool is too small at first, and then another volume fills it."""
     expected = raw(host, "large", 24)
-    raw(host, "wide", 24, "thick")
+    raw(host, "broad", 24, "thick")
     before = host.volumes()
-    for name in ("large", "wide"):
+    for name in ("large", "broad"):
         host.refuses(f"move {name} --class small", FAILED, "has room for")
     assert host.volumes() == before
     host.shell("lvextend -q -L 32M far/small")
@@ -199,7 +146,7 @@ def test_a_volume_leaves_a_full_pool(host: DiskHost) -> None:
     host.ctl("create crowded 64Mi --class small")
     host.shell("! dd if=/dev/urandom of=/dev/far/crowded bs=64K iflag=fullblock oflag=direct")
     old = old_copy(host.ctl("move crowded --class thick").out)
-    assert digest(host, "/dev/vg/crowded", 64) == digest(host, f"/dev/far/{old}", 64)
+    assert digest(host, "/dev/vg/crowded", 64) == digest(host, old_data(host, f"/dev/far/{old}"), 64)
     host.ctl(f"remove {old} --yes")
 
 
@@ -220,7 +167,10 @@ def test_refusals_leave_nothing(host: DiskHost) -> None:
     """[P-MOVE-3, P-MOVE-4, P-MOVE-6]"""
     host.ctl("create stays 4Mi --class thin")
     host.ctl("snapshot stays stays-1")
+    host.ctl("create stays 4Mi --class far")
     before = host.volumes()
+    host.refuses("move vg/stays --class far", FAILED, "already has an LV stays")
+    host.ctl("remove far/stays --yes")
     host.refuses("move stays --class sectors", FAILED, "4096")
     host.refuses("move stays-1 --class far", FAILED, "read-only")
     host.refuses("move stays --cancel", FAILED, "not being moved")
@@ -244,26 +194,24 @@ def test_cancellations_that_could_remove_the_wrong_copy(host: DiskHost) -> None:
     host.shell("systemctl stop move")
     [copy] = host.volumes() - before
     host.ctl("create twin 4Mi --class far")
-    host.refuses("move far/twin --cancel", FAILED, "several volume groups")
+    host.refuses("move far/twin --cancel", FAILED, "not being moved")
+    assert copy in host.volumes()
     host.ctl("remove far/twin --yes")
     host.ctl("move twin --class thin")
     host.shell(f"lvrename -q vg twin {copy}")
     host.until(f"lvmctl describe {copy}")
-    host.refuses("move twin --cancel", FAILED, "too late")
-    host.ctl("move twin --class thin")
+    host.ctl(advised(host.refuses("move twin --cancel", FAILED, "too late").errors, "--class"))
     assert digest(host, "/dev/vg/twin", 8) == expected
 
 
 def test_a_copy_outlives_its_source(host: DiskHost) -> None:
     """[P-MOVE-3]"""
     expected = raw(host, "lost", 4)
-    host.shell("systemd-run --collect --unit keeper -p StandardInput=file:/dev/vg/lost --service-type exec sleep 999")
-    start(host, "lost --class far", "in sync")
-    host.shell("systemctl stop move; systemctl stop keeper")
+    in_sync(host, "lost", "far")
+    host.shell("systemctl stop keeper")
     host.until("lvremove -qfy vg/lost")
     host.until("! lvmctl describe lost")
-    [copy] = re.findall("`lvmctl remove (.*?)`", host.ctl("move lost --class far", NOT_FOUND).errors)
-    host.ctl(f"move {copy} --complete --force")
+    host.ctl(advised(host.ctl("move lost --class far", NOT_FOUND).errors, "--complete"))
     host.ctl("move lost --class far")
     assert digest(host, "/dev/far/lost", 4) == expected
     host.refuses("move lost --complete --force", FAILED, "not an incomplete copy")
@@ -275,10 +223,7 @@ def test_a_copy_resumes_after_a_power_cut(host: DiskHost) -> None:
     host.shell("sync")
     start(host, "cut --class far --rate-limit 1Mi", "copying the closed volume")
     host.until("lvs -o tags far | grep 'checkpoint=0//cut/[1-9]'")
-    host.machine.cut_power()
-    host.shell("mkdir -p /run/case; losetup --find --sector-size 4096 /root/disk4k; "
-               "systemctl start limited.slice")
-    host.restart()
+    reboot(host)
     host.until("lvmctl describe cut | grep sealed")
     assert host.shell("blockdev --getro /dev/vg/cut") == "1"
     host.ctl("move cut --class far")

@@ -60,10 +60,11 @@ systemctl -q enable --now torture-devices.service
 udevadm settle
 """
 
-# Without `backup=0`, lvs would write the backups.
+# Without `backup=0`, lvs would write the backups. The old copy of a move has the activation skip flag.
 _AWAIT_ACTIVE = f"""
 while test $SECONDS -lt {_BOOT_SECONDS}; do
-  inactive=$(lvs --noheadings --config backup/backup=0 -o lv_name --select 'lv_active=""' {" ".join(GROUPS)}) &&
+  inactive=$(lvs --noheadings --config backup/backup=0 -o lv_name \\
+    --select 'lv_active="" && skip_activation=0' {" ".join(GROUPS)}) &&
     test -z "$(grep -v {ERASURE_PREFIX} <<<"$inactive")" && exit 0
   sleep 3
 done

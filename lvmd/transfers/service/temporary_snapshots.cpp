@@ -44,10 +44,15 @@ void remove_snapshot(volumes::Backend& backend, const model::DeviceClass& device
 std::optional<std::chrono::seconds> idle_limit(const model::VolumeGroup& group,
                                                const model::LogicalVolume& lv,
                                                const std::optional<v1::Transfer>& backup) {
-  if (model::find_value(lv.tags, model::kRoundKey) && !lv.writable &&
-      model::check_complete(group)) {
+  if (const auto move = model::find_value(lv.tags, model::kRoundKey);
+      move && !lv.writable && model::check_complete(group)) {
+    // That of a target may have the only consistent data, even after the target's revert.
+    if (const model::LogicalVolume* const target = group.find(model::source_of(lv));
+        target != nullptr && model::restore_begun(target->tags) == move)
+      return std::nullopt;
     const model::LogicalVolume* const origin = group.find(lv.origin);
-    if (origin == nullptr || origin->size != lv.size || !model::check_room_for_moves(group, lv))
+    if (origin == nullptr || origin->size != lv.size || !model::check_room_for_moves(group, lv) ||
+        model::restore_completed(origin->tags) == move)
       return kSweepInterval;
   }
   if (!model::backup_of(lv.tags) || lv.writable) return std::nullopt;

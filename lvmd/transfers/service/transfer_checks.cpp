@@ -69,7 +69,8 @@ Status locate_stream(const volumes::ReadModel& read_model, internal::MoverJob& j
   const model::LogicalVolume* const lv = group->find(name);
   if (job.operation() == v1::OPERATION_RECEIVE) {
     // udev reads a volume that has any other name.
-    if (lv != nullptr && model::restore_begun(lv->tags) == job.id() && model::is_object_uid(name))
+    if (lv != nullptr && model::restore_begun(lv->tags) == job.id() && model::is_object_uid(name) &&
+        !model::find_value(lv->tags, model::kAcceptedKey))
       return {};
     return unfit(name, "the incomplete target");
   }

@@ -20,6 +20,8 @@ inline constexpr const char* kOwnerMetadata = "lvmd-owner";
 inline constexpr const char* kRestoreMetadata = "lvmd-restore";
 // The claim for which the volume is created, as "NAMESPACE/NAME" [P-TAG-10].
 inline constexpr const char* kClaimMetadata = "lvmd-claim";
+// For RemoveLV: the id of the move of which the volume must be a spare copy [P-MOVE-9].
+inline constexpr const char* kSpareMetadata = "lvmd-spare-of";
 
 Result<std::optional<std::string>> value_of(const server::Context& context, const char* key) {
   const auto [begin, end] = context.client_metadata().equal_range(key);
@@ -31,7 +33,12 @@ Result<std::optional<std::string>> value_of(const server::Context& context, cons
   return std::string{begin->second.data(), begin->second.size()};
 }
 
-Status add_mutable_tags(const server::Context& context, internal::WorkerRequest& request) {
+Status add_metadata(const server::Context& context, internal::WorkerRequest& request) {
+  ASSIGN_OR_RETURN(const auto move, value_of(context, kSpareMetadata));
+  if (move && request.has_remove()) {
+    RETURN_IF_ERROR(model::check_transfer_id(kSpareMetadata, *move));
+    request.mutable_remove()->set_spare_of(*move);
+  }
   if (!request.has_create() && !request.has_snapshot()) return {};
   auto& tags = request.has_create() ? *request.mutable_create()->mutable_mutable_tags()
                                     : *request.mutable_snapshot()->mutable_mutable_tags();
@@ -75,7 +82,7 @@ Status add_mutable_tags(const server::Context& context, internal::WorkerRequest&
 server::UnaryReactor* submit_change(Backend& backend, server::Host& host, server::Context& context,
                                     server::CallRecord record, std::string_view method,
                                     CheckedChange change, ChangeCall::Fill fill) {
-  if (auto tagged = add_mutable_tags(context, change.request); !tagged)
+  if (auto tagged = add_metadata(context, change.request); !tagged)
     return respond(context, record, tagged);
   record.set_volume_group(change.volume_group);
   change.request.set_unprivileged(!record.is_from_root());

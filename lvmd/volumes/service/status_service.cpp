@@ -156,6 +156,11 @@ void fill_volume(v1::VolumeStatus& status, const model::LogicalVolume& lv) {
   status.set_sealed_by(std::string{model::find_value(lv.tags, model::kSealedKey).value_or("")});
   status.set_retired(model::find_value(lv.tags, model::kRetiredKey).has_value());
   status.set_snapshot_for(std::string{model::find_value(lv.tags, model::kRoundKey).value_or("")});
+  status.set_uuid(std::string{model::lineage_of(lv)});
+  if (const auto source = model::find_value(lv.tags, model::kCopyOfNameKey)) {
+    status.set_copy_of(std::string{*source});
+    status.set_copied_by(std::string{model::restore_completed(lv.tags).value_or(status.restore())});
+  }
   for (const std::string& tag : model::caller_tags(lv.tags)) status.add_tags(tag);
 }
 

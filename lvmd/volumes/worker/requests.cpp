@@ -127,9 +127,10 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                              .size = {request.resize().size_bytes()}},
                             caller);
     case internal::WorkerRequest::kRemove:
-      return worker_.remove(
-          {.name = request.remove().name(), .device_class = request.remove().device_class()},
-          caller);
+      return worker_.remove({.name = request.remove().name(),
+                             .device_class = request.remove().device_class(),
+                             .spare_of = request.remove().spare_of()},
+                            caller);
     case internal::WorkerRequest::kRevert:
       return worker_.revert({.name = request.revert().name(),
                              .device_class = request.revert().device_class(),
@@ -145,7 +146,9 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                                   .remove = {call.remove().begin(), call.remove().end()},
                                   .replace = {call.replace().begin(), call.replace().end()},
                                   .only_if_blank = call.if_blank(),
-                                  .rename = call.rename()},
+                                  .rename = call.rename(),
+                                  .expected = {call.expected().begin(), call.expected().end()},
+                                  .validate_only = call.validate_only()},
                                  caller);
     }
     case internal::WorkerRequest::kHiddenAcknowledged:

@@ -258,7 +258,7 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
     return failed(reclaimed.error(), std::move(state));
   const std::vector<model::PhysicalVolume> disks = state.group->physical_volumes;
   Status done;
-  if (!plan->commands.empty())
+  if (!plan->commands.empty() || plan->only_if_unused)
     done = plan->single_commit ? commit(*plan, state) : execute_plan(*plan, state);
   else if (!std::is_same_v<Request, TagsRequest>)
     done = sync_device_size(request.name, state);

@@ -441,10 +441,10 @@ spec:
                       type: string
                     state:
                       description: >-
-                        The first seven are states of a source, and the others of a target.
+                        The first seven are states of a source, and the next five of a target.
                       type: string
                       enum: [Queued, Serving, Sealed, Stopped, Unsealed, Retired, Lost,
-                             Copying, Synced, Complete, Refused]
+                             Copying, Synced, Filled, Complete, Accepted, Refused]
                     message:
                       description: Why the move does not advance.
                       type: string
@@ -456,6 +456,13 @@ spec:
                       type: string
                     withoutRounds:
                       description: Why the data can be copied only while the source is closed.
+                      type: string
+                    dataTime:
+                      description: When the source had the data of the last complete round.
+                      type: string
+                    confirmed:
+                      description: >-
+                        The last lvmd.io/confirm-requested-at after which the node has seen the volume.
                       type: string
                     rounds:
                       description: The complete rounds.

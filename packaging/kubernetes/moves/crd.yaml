@@ -123,7 +123,7 @@ spec:
                   description: What the move does or waits for.
                   type: string
                 failure:
-                  description: Why the move cannot succeed, or after Done, why its copies may be lost.
+                  description: Why the move cannot succeed.
                   type: string
                 progress:
                   description: The finished part of the running rounds.
@@ -163,6 +163,16 @@ spec:
                       claim:
                         description: The PersistentVolumeClaim.
                         type: string
+                      claimUID:
+                        description: Its UID.
+                        type: string
+                      phase:
+                        description: Where this claim is. Done and Cancelled are final.
+                        type: string
+                        enum: [Copying, Switching, Done, Cancelling, Cancelled]
+                      message:
+                        description: What this claim waits for, and what you can do about it.
+                        type: string
                       persistentVolume:
                         description: Its PersistentVolume.
                         type: string
@@ -170,7 +180,7 @@ spec:
                         description: The LogicalVolume of the old volume.
                         type: string
                       sourceUID:
-                        description: The UID of that object.
+                        description: The UID of that object. Only version 0.2.0 sets it.
                         type: string
                       sourceVolumeID:
                         description: The handle of the old volume.
@@ -180,6 +190,13 @@ spec:
                         type: string
                       target:
                         description: The LogicalVolume of the new volume.
+                        type: string
+                      targetVolumeID:
+                        description: The handle of the new volume.
+                        type: string
+                      copyTime:
+                        description: >-
+                          When the old volume had the data that an acceptance of the copy would give.
                         type: string
                       replacement:
                         description: During the switch, the new PersistentVolume.

@@ -254,8 +254,9 @@ class FakeService : public client::VolumeService {
     if (on_owner) on_owner();
     return {};
   }
-  Status remove(const client::VolumeName& volume) override {
-    calls.push_back("remove " + volume.name);
+  Status remove(const client::VolumeName& volume, const client::MoveId& spare_of = {}) override {
+    calls.push_back("remove " + volume.name +
+                    (spare_of.value.empty() ? "" : " if spare of " + spare_of.value));
     if (error) return std::unexpected(*error);
     if (const auto real = class_of.find(volume.name);
         real != class_of.end() && real->second != volume.device_class)

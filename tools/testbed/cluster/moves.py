@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import tempfile
 import time
 import urllib.request
@@ -84,6 +85,12 @@ class Move:
 
     def delete(self) -> None:
         self._plane.kubectl("delete", "volumemove", self.name, "--ignore-not-found", "--timeout=300s")
+
+    def advice(self, claim: str, words: str) -> str:
+        """The command with these words in the message of the claim; empty if there is none."""
+        message = "".join(volume.get("message", "") for volume in self.status().get("volumes", ())
+                          if volume["claim"] == claim)
+        return next((command for command in re.findall("`(.*?)`", message) if words in command), "")
 
     def phases(self) -> list[str]:
         """The phases that its events show, without repetitions."""

@@ -134,7 +134,8 @@ Status check_no_backup(const model::VolumeGroup& group, const model::LogicalVolu
     if (other.role != model::LvRole::kCowSnapshot || other.origin != lv.name) continue;
     if (const auto backup = model::backup_of(other.tags))
       return fail(Code::kUnavailable,
-                  "thick volume {} cannot be expanded or removed until its backup {} has ended",
+                  "thick volume {} cannot be expanded, moved or removed until its backup {} has "
+                  "ended",
                   lv.name, *backup)
           .because(reason::kBackupUnderWay)
           .with(key::kTransfer, *backup);

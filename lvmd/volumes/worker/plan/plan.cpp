@@ -229,8 +229,11 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .because(reason::kSourceNotFound)
         .about("source_volume", request.source);
   RETURN_IF_ERROR(check_source(device_class, *source, request));
-  RETURN_IF_ERROR(model::check_restored("source_volume", *source));
-  if (model::find_value(source->tags, model::kRetiredKey))
+  const auto move = model::find_value(request.mutable_tags, model::kRoundKey);
+  if (move != model::restore_begun(source->tags))
+    RETURN_IF_ERROR(model::check_restored("source_volume", *source));
+  // A thick snapshot would keep the move from renaming its origin.
+  if (!device_class.is_thin() || model::find_value(source->tags, model::kRetiredKey))
     RETURN_IF_ERROR(model::check_not_sealed("source_volume", *source));
   RETURN_IF_ERROR(check_reloadable(group, *source));
   for (std::string& tag : model::content_tags(model::content_of(*source)))
@@ -246,7 +249,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
   const model::Bytes size = std::max(requested, source->size);
   spec.creation.size = size;
   // Otherwise no volume could leave a pool that is fully provisioned.
-  if (model::find_value(request.mutable_tags, model::kRoundKey)) {
+  if (move) {
     // With this code, the move goes on without rounds.
     if (const Status complete = model::check_complete(group); !complete)
       return fail(Code::kFailedPrecondition, "{}", complete.error().message);
@@ -351,6 +354,7 @@ Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCata
   ASSIGN_OR_RETURN(const auto found,
                    find_volume(group, catalog, request.device_class, request.name));
   const model::LogicalVolume* const lv = found;
+  if (!request.spare_of.empty()) RETURN_IF_ERROR(model::check_spare_copy(*lv, request.spare_of));
   RETURN_IF_ERROR(check_no_backup(group, *lv));
   RETURN_IF_ERROR(check_no_dependents(group, *lv));
   RETURN_IF_ERROR(check_not_moving(*lv));

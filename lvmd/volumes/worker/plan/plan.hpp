@@ -3,6 +3,7 @@
 // state, except those that query a device (P-REMOVE-3, P-MOUNT-7). Their errors go to the client.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -71,6 +72,8 @@ struct ResizeRequest {
 struct RemoveRequest {
   std::string name;
   std::string device_class;
+  // If not empty, the volume must be a spare copy of the move with this id [P-MOVE-9].
+  std::string spare_of{};
 };
 
 // Changes mutable tags, which have the form "lvmd.v1:KEY=VALUE".
@@ -85,6 +88,10 @@ struct TagsRequest {
   bool only_if_blank = false;
   // If not empty, the request changes only the name of the volume.
   std::string rename{};
+  // The request fails unless each of these keys has this value, or none for "".
+  std::map<std::string, std::string> expected{};
+  // If true, a rename is only checked.
+  bool validate_only = false;
 };
 
 // Plans a new volume (P-CREATE). The plan is empty if an identical volume exists (P-IDEM).

@@ -161,7 +161,9 @@ Result<Plan> plan_revert(const model::VolumeGroup& group, const model::ClassCata
                          const RevertRequest& request) {
   ASSIGN_OR_RETURN(const auto lv, find_volume(group, catalog, request.device_class, request.name));
   ASSIGN_OR_RETURN(const auto snapshot, find_own_snapshot(group, *lv, request.snapshot));
-  RETURN_IF_ERROR(model::check_restored("name", *lv));
+  // The accepted target of a move returns to its last complete round [P-MOVE-8].
+  if (!model::find_value(lv->tags, model::kAcceptedKey))
+    RETURN_IF_ERROR(model::check_restored("name", *lv));
   RETURN_IF_ERROR(check_no_dependents(group, *lv));
   RETURN_IF_ERROR(check_reloadable(group, *snapshot));
   RETURN_IF_ERROR(model::check_complete(group));

@@ -14,6 +14,7 @@
 #include "lvmd/volumes/worker/plan/checks.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
 #include "lvmd/volumes/worker/plan/plan.hpp"
+#include "lvmd/volumes/worker/plan/removal.hpp"
 
 namespace lvmd::volumes::worker {
 namespace {
@@ -52,12 +53,22 @@ Status check_single(const std::string& volume, std::span<const std::string> tags
   return {};
 }
 
+Status check_expected(const model::LogicalVolume& lv, const TagsRequest& request) {
+  for (const auto& [key, value] : request.expected)
+    if (model::find_value(lv.tags, key).value_or("") != value)
+      return fail(Code::kUnavailable, "the tag {} of volume {} has just changed", key, lv.name);
+  return {};
+}
+
 Result<Plan> plan_rename(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                         const std::string& name) {
+                         const TagsRequest& request) {
+  const std::string& name = request.rename;
+  const std::string path = fmt::format("{}/{}", group.name, name);
+  const bool is_retired = model::find_value(lv.tags, model::kRetiredKey).has_value();
   Plan plan;
   plan.intent.volume = lv.name;
   plan.single_commit = true;
-  if (name == lv.name && lv.is_active()) return plan;
+  if (name == lv.name && (lv.is_active() || is_retired)) return plan;
   RETURN_IF_ERROR(model::check_complete(group));
   if (name != lv.name) {
     RETURN_IF_ERROR(model::check_new_lv_name("rename", name, group.name));
@@ -68,12 +79,23 @@ Result<Plan> plan_rename(const model::VolumeGroup& group, const model::LogicalVo
     plan.commands = rename_for_erasure_commands(group.name, lv.name, name, /*udev_sync=*/true);
     plan.only_if_unused = true;
   }
-  plan.commands.push_back(activate_command(fmt::format("{}/{}", group.name, name), lv));
+  // The old copy has the UUID and the label of the volume's file system. Without a device, nothing
+  // on the host can find it by these, not even after a reboot [P-MOVE-6].
+  if (is_retired)
+    plan.commands.insert(plan.commands.begin(),
+                         lvm::LvmCommand{"lvchange"}.option("-k", "y").operand(
+                             fmt::format("{}/{}", group.name, lv.name)));
+  else
+    plan.commands.push_back(activate_command(path, lv));
+  if (!request.validate_only) return plan;
+  plan.commands.clear();
+  plan.only_if_unused = model::find_value(lv.tags, model::kSealedKey).has_value();
   return plan;
 }
 
 // One commit changes the tag and the permission.
-Status add_seal(Plan& plan, const model::LogicalVolume& lv, std::span<const std::string> after) {
+Status add_seal(Plan& plan, const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                std::span<const std::string> after) {
   const bool is_sealed = model::find_value(after, model::kSealedKey).has_value();
   if (is_sealed == model::find_value(lv.tags, model::kSealedKey).has_value()) return {};
   if (model::find_value(after, model::kRetiredKey) && !is_sealed)
@@ -81,8 +103,19 @@ Status add_seal(Plan& plan, const model::LogicalVolume& lv, std::span<const std:
   if (is_sealed && !lv.writable)
     return fail(Code::kFailedPrecondition, "volume {} is read-only, so it cannot move", lv.name)
         .because(reason::kVolumeReadOnly);
-  if (is_sealed) RETURN_IF_ERROR(model::check_restored("name", lv));
+  if (is_sealed) {
+    RETURN_IF_ERROR(model::check_restored("name", lv));
+    RETURN_IF_ERROR(check_no_backup(group, lv));
+    RETURN_IF_ERROR(check_no_dependents(group, lv));
+  }
   if (is_sealed == lv.writable) plan.commands.front().option("-p", is_sealed ? "r" : "rw");
+  if (model::find_value(lv.tags, model::kRetiredKey)) {
+    plan.commands.front().option("-k", "n");
+    // The activation comes first, so that the same request completes the change after a kill.
+    plan.commands.insert(
+        plan.commands.begin(),
+        activate_command(fmt::format("{}/{}", group.name, lv.name), lv).flag("-K"));
+  }
   plan.only_if_unused = is_sealed;
   return {};
 }
@@ -110,7 +143,8 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
                        : find_volume(group, catalog, request.device_class, request.name));
   const model::LogicalVolume& lv = *found;
   RETURN_IF_ERROR(check_request(request));
-  if (!request.rename.empty()) return plan_rename(group, lv, request.rename);
+  RETURN_IF_ERROR(check_expected(lv, request));
+  if (!request.rename.empty()) return plan_rename(group, lv, request);
   std::vector<std::string> removed;
   std::vector<std::string> after;
   for (const std::string& tag : lv.tags) {
@@ -140,7 +174,7 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
   lvm::LvmCommand command = tags_command(group.name, lv.name, added, removed);
   RETURN_IF_ERROR(command.line());
   plan.commands.push_back(std::move(command));
-  RETURN_IF_ERROR(add_seal(plan, lv, after));
+  RETURN_IF_ERROR(add_seal(plan, group, lv, after));
   plan.only_if_blank = request.only_if_blank && !added.empty();
   plan.metadata_increase = model::min_metadata_bytes(added);
   return plan;

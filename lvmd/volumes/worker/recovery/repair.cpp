@@ -93,7 +93,8 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
   if (!is_pool && !has_lvmd_tags(lv)) return findings;
   if (lv.is_active() && lv.device->suspended)
     findings.push_back({.what = "is suspended", .repair = refresh_command(path, lv)});
-  if (is_pool || !creation) return findings;
+  // The old copy of a move is inactive on purpose [P-MOVE-6].
+  if (is_pool || !creation || model::find_value(lv.tags, model::kRetiredKey)) return findings;
   if (!lv.is_active() && activate)
     findings.push_back({.what = "is not active", .repair = activate_command(path, lv)});
   if (!lv.is_active() && !activate)

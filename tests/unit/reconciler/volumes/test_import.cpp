@@ -95,6 +95,30 @@ TEST_CASE("only the object's own UID confirms a deletion [R-DELETE-6]", "[reconc
   CHECK(world.service.volumes.empty());
 }
 
+TEST_CASE("lvmd decides whether a volume is a spare copy [R-MOVE-7]", "[reconciler]") {
+  ImportWorld world{"new-uid"};
+  world.store.object.imported_id.clear();
+  world.store.object.status.volume_id = "new-uid";
+  StringMap& annotations = world.store.object.annotations;
+  annotations[kProtectedAnnotation] = "true";
+  annotations[kSpareAnnotation] = "move-1";
+  world.service.error = Error{.code = Code::kFailedPrecondition, .message = "may have newer data"};
+  world.remove();
+  CHECK(world.service.calls == std::vector<std::string>{"remove new-uid if spare of move-1"});
+  CHECK(world.store.exists);
+  CHECK(world.store.object.status.message.contains("may have newer data"));
+
+  world.service.error.reset();
+  std::vector<std::string> expected = std::exchange(world.service.calls, {});
+  SECTION("it is one") {}
+  SECTION("a confirmation needs no check") {
+    annotations[kDestroyAnnotation] = "new-uid";
+    expected = {"remove new-uid"};
+  }
+  CHECK(world.remove() == ReconcileResult::kGone);
+  CHECK(world.service.calls == expected);
+}
+
 TEST_CASE("an imported backup is ready only once the repository has it [R-IMPORT-5]",
           "[reconciler]") {
   ImportWorld world;

@@ -39,3 +39,34 @@ TEST_CASE("lvmd removes only the snapshots that no backup needs [P-SNAP-18]", "[
     CHECK_FALSE(limit());
   }
 }
+
+TEST_CASE("the snapshot of a target stays until the target is complete [P-MOVE-1, P-MOVE-8]",
+          "[transfers]") {
+  namespace sample = lvmd::volumes::worker::test;
+  namespace model = lvmd::model;
+  auto group = sample::sample_group();
+  auto origin = sample::volume("copy", model::LvRole::kThin, 4);
+  auto lv = sample::volume("snap", model::LvRole::kThin, 4);
+  lv.origin = "copy";
+  lv.writable = false;
+  lv.tags = {"lvmd.v1:src=copy", "lvmd.v1:round=m1"};
+  const auto is_removed = [&] {
+    return lvmd::transfers::idle_limit(sample::with(group, origin), lv, std::nullopt).has_value();
+  };
+  CHECK_FALSE(is_removed());
+  SECTION("in a full pool") {
+    auto& pool = *std::ranges::find(group.logical_volumes, "pool0", &model::LogicalVolume::name);
+    pool.usage.emplace().data_percent = 99;
+    CHECK(is_removed());
+  }
+  SECTION("after a revert") {
+    lv.origin.clear();
+    CHECK(is_removed());
+  }
+  SECTION("in a healthy pool") {}
+  origin.tags = {model::restore_begun_tag("m1")};
+  CHECK_FALSE(is_removed());
+  CHECK(lvmd::transfers::idle_limit(group, lv, std::nullopt));
+  origin.tags = {model::restore_completed_tag("m1")};
+  CHECK(is_removed());
+}

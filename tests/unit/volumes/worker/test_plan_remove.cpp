@@ -150,3 +150,25 @@ TEST_CASE("freed extents are computed from the states before and after [P-ERASE-
   CHECK(w::intersection_of(used, w::free_extents(state)) == freed);
   CHECK(w::union_of(used, freed) == used);
 }
+
+TEST_CASE("a move removes only its spare copies [P-MOVE-9]", "[worker]") {
+  using Tags = std::vector<std::string>;
+  const auto [tags, is_spare] =
+      GENERATE(table<Tags, bool>({{Tags{"lvmd.v1:restore=m1"}, true},
+                                  {Tags{"lvmd.v1:sealed=m1", "lvmd.v1:retired=m1"}, true},
+                                  {Tags{}, false},
+                                  {Tags{"lvmd.v1:restored=m1"}, false},
+                                  {Tags{"lvmd.v1:restore=m1", "lvmd.v1:accepted=unknown"}, false},
+                                  {Tags{"lvmd.v1:sealed=m1"}, false},
+                                  {Tags{"lvmd.v1:restore=m2"}, false},
+                                  {Tags{"lvmd.v1:sealed=m2", "lvmd.v1:retired=m2"}, false}}));
+  CAPTURE(tags);
+  auto copy = volume("copy", model::LvRole::kPlain, 4);
+  copy.tags = tags;
+  const auto group = with(sample_group(), copy);
+  const auto planned = plan_remove(group, classes_of_vg0(),
+                                   {.name = "copy", .device_class = "ssd", .spare_of = "m1"});
+  REQUIRE(planned.has_value() == is_spare);
+  if (!is_spare) CHECK(planned.error().reason == lvmd::reason::kMarkDiffers);
+  CHECK(plan("copy", "ssd", group));
+}

@@ -51,6 +51,16 @@ TEST_CASE("a revert removes the volume only when its replacement is complete [P-
   CHECK(commands[4].ends_with("lineage=first vg0/monday"));
 }
 
+TEST_CASE("the target of a move is reverted only after its acceptance [P-MOVE-8]", "[worker]") {
+  RevertCase given;
+  given.lv.tags = {"lvmd.v1:restore=m1"};
+  CHECK_FALSE(given.revert());
+  given.lv.tags.emplace_back("lvmd.v1:accepted=unknown");
+  const auto commands = lines(given.revert().value());
+  // The replacement is still incomplete, and no move may remove it.
+  for (const std::string& tag : given.lv.tags) CHECK(commands.at(3).contains(tag));
+}
+
 TEST_CASE("only the volume's own read-only snapshot can revert it [P-REVERT-1]", "[worker]") {
   RevertCase given;
   SECTION("the snapshot of an earlier volume with that name") {

@@ -185,3 +185,36 @@ TEST_CASE("a thick volume waits for its backup before it grows or is removed [P-
     CHECK(planned.error().reason == "BACKUP_UNDER_WAY");
   }
 }
+
+TEST_CASE("only its own move takes a snapshot of an incomplete target [P-MOVE-8]", "[worker]") {
+  auto target = volume("target", model::LvRole::kThin, 4);
+  target.tags = {model::restore_begun_tag("m1")};
+  const auto group = with(sample_group(), target);
+  auto request = sample_request();
+  request.source = "target";
+  CHECK_FALSE(plan(request, group));
+  request.mutable_tags = {"lvmd.v1:round=m2"};
+  CHECK_FALSE(plan(request, group));
+  request.mutable_tags = {"lvmd.v1:round=m1"};
+  CHECK(plan(request, group));
+}
+
+TEST_CASE("a sealed volume gets a snapshot only if it is thin and not retired [P-MOVE-2]",
+          "[worker]") {
+  const bool is_thin = GENERATE(true, false);
+  const bool is_retired = GENERATE(true, false);
+  CAPTURE(is_thin, is_retired);
+  auto source = volume("source", is_thin ? model::LvRole::kThin : model::LvRole::kPlain, 4);
+  source.device.emplace().live_table = true;
+  source.writable = false;
+  source.tags = {"lvmd.v1:sealed=m1"};
+  if (is_retired) source.tags.emplace_back("lvmd.v1:retired=m1");
+  const auto planned = plan({.name = "snap",
+                             .device_class = is_thin ? "thin" : "ssd",
+                             .source = "source",
+                             .access_type = "ro",
+                             .mutable_tags = {model::backup_tag("b1")}},
+                            with(sample_group(), source));
+  REQUIRE(planned.has_value() == (is_thin && !is_retired));
+  if (!planned) CHECK(planned.error().reason == "VOLUME_SEALED");
+}

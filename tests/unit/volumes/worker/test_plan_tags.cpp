@@ -35,6 +35,25 @@ auto tags_plan(Tags present, Tags add, Tags remove, bool only_if_blank = false) 
                     .only_if_blank = only_if_blank});
 }
 
+const std::string kSealed = "lvmd.v1:sealed=m1";
+const std::string kRetired = "lvmd.v1:retired=m1";
+
+// As `group_with`, but "plain" is read-only and has the seal of the move "m1".
+model::VolumeGroup sealed_group(Tags tags) {
+  tags.push_back(kSealed);
+  auto group = group_with(std::move(tags));
+  std::ranges::find(group.logical_volumes, "plain", &model::LogicalVolume::name)->writable = false;
+  return group;
+}
+
+auto rename_plan(const model::VolumeGroup& group, std::string name, bool validate_only = false) {
+  return plan_tags(group, classes_of_vg0(),
+                   {.name = "plain",
+                    .device_class = "ssd",
+                    .rename = std::move(name),
+                    .validate_only = validate_only});
+}
+
 }  // namespace
 
 TEST_CASE("one command adds and deletes mutable tags [P-TAG-6]", "[worker]") {
@@ -165,4 +184,72 @@ TEST_CASE("one commit replaces the IO limits, and equal limits need none [P-IO-1
   CHECK(commands({before}, {}) == Tags{"lvchange --deltag=lvmd.v1:io=riops=5 vg0/plain"});
   CHECK(model::io_limits_of(*group_with({after}).find("plain")) ==
         lvmd::IoLimits{.write_bytes = 8192, .writes = 100});
+}
+
+TEST_CASE("a thick volume with a backup or a snapshot is not sealed [P-MOVE-2]", "[worker]") {
+  const auto seal = [](const model::VolumeGroup& group) {
+    return plan_tags(group, classes_of_vg0(),
+                     {.name = "plain", .device_class = "ssd", .add = {kSealed}});
+  };
+  CHECK(seal(group_with({})).value().only_if_unused);
+  auto snapshot = volume("snap", model::LvRole::kCowSnapshot, 4);
+  snapshot.origin = "plain";
+  const auto refusal = [&] {
+    const auto refused = seal(with(group_with({}), snapshot));
+    REQUIRE_FALSE(refused);
+    return refused.error().reason;
+  };
+  CHECK(refusal() == reason::kVolumeNeeded);
+  snapshot.tags = {model::backup_tag("b1")};
+  CHECK(refusal() == reason::kBackupUnderWay);
+}
+
+TEST_CASE("a source is not retired if its seal has just ended [P-MOVE-2]", "[worker]") {
+  const auto retire = [](const model::VolumeGroup& group) {
+    return plan_tags(group, classes_of_vg0(),
+                     {.name = "plain",
+                      .device_class = "ssd",
+                      .add = {kSealed, kRetired},
+                      .expected = {{"sealed", "m1"}, {"accepted", ""}}});
+  };
+  CHECK(lines(retire(sealed_group({})).value()) ==
+        Tags{"lvchange --addtag=" + kRetired + " vg0/plain"});
+  for (const auto& group : {group_with({}), sealed_group({"lvmd.v1:accepted=unknown"})}) {
+    const auto refused = retire(group);
+    REQUIRE_FALSE(refused);
+    CHECK(refused.error().code == Code::kUnavailable);
+  }
+}
+
+TEST_CASE("a renamed source stays inactive until its seal ends [P-MOVE-6]", "[worker]") {
+  const auto group = sealed_group({kRetired});
+  CHECK(lines(rename_plan(group, "old").value()) ==
+        Tags{"lvchange -k y vg0/plain", "lvchange -a n vg0/plain", "lvrename vg0/plain vg0/old"});
+  CHECK(lines(rename_plan(group, "plain").value()).empty());
+  const auto unsealed =
+      plan_tags(group, classes_of_vg0(),
+                {.name = "plain", .device_class = "ssd", .remove = {kSealed, kRetired}});
+  CHECK(lines(unsealed.value()) ==
+        Tags{"lvchange -y -a y vg0/plain -K",
+             "lvchange --deltag=" + kRetired + " --deltag=" + kSealed + " vg0/plain -p rw -k n"});
+}
+
+TEST_CASE("a renamed target is activated, also by a repeated rename [P-MOVE-6]", "[worker]") {
+  const auto group = group_with({kCompleted});
+  CHECK(lines(rename_plan(group, "data").value()).back() == "lvchange -y -a y vg0/data");
+  CHECK(lines(rename_plan(group, "plain").value()) == Tags{"lvchange -y -a y vg0/plain"});
+}
+
+TEST_CASE("a rename can be checked without a change [P-MOVE-6]", "[worker]") {
+  auto group = sealed_group({});
+  const auto checked = rename_plan(group, "old", true).value();
+  CHECK(checked.commands.empty());
+  CHECK(checked.only_if_unused);
+  // The source is in use until its seal.
+  CHECK_FALSE(rename_plan(group_with({}), "old", true).value().only_if_unused);
+  const auto taken = rename_plan(group, "thin1", true);
+  REQUIRE_FALSE(taken);
+  CHECK(taken.error().reason == reason::kNameTaken);
+  group.physical_volumes.back().missing = true;
+  CHECK_FALSE(rename_plan(group, "old", true));
 }

@@ -58,7 +58,8 @@ spec:
         moveTo, and the node of a backup that is being deleted
     - expression: >-
         variables.newAnnotations.all(key, key in [variables.resizeRequest, 'lvmd.io/claim',
-        'lvmd.io/persistent-volume', 'lvmd.io/volume-content']
+        'lvmd.io/persistent-volume', 'lvmd.io/volume-content', 'lvmd.io/spare-of',
+        'lvmd.io/confirm-requested-at']
         || (key == 'lvmd.io/protected' && variables.newAnnotations[key] == 'true')
         || (key == 'lvmd.io/destroy' && variables.newAnnotations[key] == oldObject.metadata.uid)
         {{- if .Values.controller.deletedNodes.deleteClaims }}
@@ -70,8 +71,8 @@ spec:
       reason: Forbidden
       messageExpression: >-
         'csi-controller may change no annotation of a LogicalVolume except '
-        + variables.resizeRequest + ', those that describe its claim, lvmd.io/protected=true and '
-        + 'lvmd.io/destroy=UID'
+        + variables.resizeRequest + ', those that describe its claim, those of a move, '
+        + 'lvmd.io/protected=true and lvmd.io/destroy=UID'
     - expression: >-
         variables.oldLabels.all(key, variables.oldLabels[?key] == variables.newLabels[?key])
         && variables.newLabels.all(key, key in variables.oldLabels
