@@ -5,6 +5,7 @@ test_args = ['-U_FORTIFY_SOURCE', '-DCATCH_CONFIG_FAST_COMPILE']
 subdir('catch_runner')
 subdir('object_store')
 subdir('unit')
+subdir('simulation')
 subdir('fakes')
 subdir('contract')
 subdir('rpc')

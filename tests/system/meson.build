@@ -23,6 +23,8 @@ executable(
     'test_lvm_configuration.cpp',
     'test_mounter.cpp',
     'test_mounts.cpp',
+    'test_move_contract.cpp',
+    '../simulation/volumes.cpp',
     'test_native.cpp',
     'test_pools.cpp',
     'test_reload.cpp',
@@ -42,7 +44,7 @@ executable(
   cpp_args: test_args,
   cpp_pch: catch_pch,
   override_options: test_options,
-  dependencies: [contract_cases_dep, lvm_command_dep, mounter_dep, state_dep, fmt_dep],
+  dependencies: [client_dep, contract_cases_dep, lvm_command_dep, mounter_dep, state_dep, fmt_dep],
   install: true,
   install_dir: libexecdir / 'tests',
 )

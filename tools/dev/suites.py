@@ -120,6 +120,7 @@ SUITES = (
     Suite("lint", (Part("lint", ("tests/lint/test_*.py",), groups=("lint",), estimate=0.05),)),
     Suite("unit", (
         Part("unit", program=_UNIT, groups=_BUILD),
+        Part("simulation", program="tests/simulation/simulation-tests", groups=_BUILD, estimate=0.5),
         Part("unit-python", (
             "tests/system/*/test_*.py", "tests/differential/test_*.py", "tests/torture/test_*.py",
             "tools/**/test_*.py", "tests/cluster/test_mounts.py"), estimate=0.05),
