@@ -71,6 +71,55 @@ TEST_CASE("the switch waits for the limits, and for a source that is not lost [C
   CHECK(plan_of(seen).record.phase == MovePhase::kCopying);
 }
 
+TEST_CASE("no source is linked before all targets have their volumes [C-MOVE-2]") {
+  Observation seen = before(Write::kDirectSource);
+  ClaimObserved& other = seen.claims.emplace_back(seen.claims[0]);
+  other.target->status = {.code = std::to_underlying(Code::kUnavailable)};
+  const controller::MovePlan plan = plan_move(seen.move, seen.claims, kTime);
+  CHECK(plan.claims[0].write == Write::kNone);
+  CHECK(plan.claims[1].record.message.contains("to create the target"));
+}
+
+TEST_CASE("a claim of version 0.2.0 gets its UID once, and its source a new rate [C-MOVE-2]") {
+  Observation seen = with_filled_target();
+  seen.claims[0].record.claim_uid.clear();
+  seen.move.bytes_per_second = 1;
+  CHECK(plan_of(seen).record.claim_uid == seen.claims[0].claim->uid);
+  CHECK(plan_of(seen).move_to.value().bytes_per_second == 1);
+  seen.claims[0].claim->is_being_deleted = true;
+  CHECK(plan_of(seen).record.claim_uid.empty());
+}
+
+TEST_CASE("a target that appears after the cancellation is removed [C-MOVE-4]") {
+  Observation seen = before(Write::kDirectSource);
+  seen.claims[0].record.phase = MovePhase::kCancelled;
+  seen.claims[0].record.target_id.clear();
+  CHECK(plan_of(seen).write == Write::kMarkSpare);
+}
+
+TEST_CASE("a pod that comes to the old node after Done is named too [C-MOVE-3]") {
+  Observation seen = before(Write::kMarkSpare);
+  seen.claims[0].stranded_pod = "late";
+  CHECK(plan_of(seen).remedies == std::vector{controller::Remedy::kDeletePod});
+}
+
+TEST_CASE("a target keeps only its last snapshot, and asks only a source that serves [P-MOVE-8]") {
+  const Volume copy{
+      .exists = true, .is_target = true, .checkpoint = {.snapshot = 2}, .snapshots = 0b11};
+  client::TargetObserved target{.volume = state_of(copy), .source_action = MoveAction::kSync};
+  CHECK(client::unused_snapshots(*target.volume) == std::vector<std::string>{"1"});
+  CHECK(client::plan_target(target).step == EndStep::kRemoveSnapshots);
+  CHECK(plan_local_move(
+            ctl::MoveCommand::kMove,
+            {.name = kSourceName, .source = state_of({.exists = true}), .copy = target.volume})
+            .end == EndStep::kRemoveSnapshots);
+  target.volume->clear_snapshots();
+  target.volume->set_readable(false);
+  target.source_action = MoveAction::kUnseal;
+  CHECK(client::plan_target(target).step == EndStep::kWait);
+  CHECK(client::plan_target(target).state == MoveState::kCopying);
+}
+
 TEST_CASE("a target that another move has replaced at its source is removed [C-MOVE-4]") {
   Observation seen = with_filled_target();
   seen.claims[0].record.phase = MovePhase::kCancelling;
