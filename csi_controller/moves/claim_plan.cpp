@@ -16,6 +16,7 @@ std::string refusal_of(const Ends& ends) {
   if (!ends.is_named(ends.source)) return "its PersistentVolume was deleted or replaced";
   if (ends.source->spec.move_to && ends.link == nullptr)
     return fmt::format("VolumeMove {} is moving it", ends.source->spec.move_to->volume_move);
+  if (!ends.seen.has_target_node) return "the Node of its copy was deleted";
   if (ends.is_refused()) return ends.seen.error->message;
   if (ends.seen.record.target_id.empty()) return {};
   if (!ends.has_target()) return "the LogicalVolume of its copy was deleted";
@@ -120,7 +121,8 @@ class ClaimPlanner {
     }
     const bool is_retired = ends_.of_source.state == MoveState::kRetired;
     const bool is_ordered = ends_.link != nullptr && ends_.link->action == MoveAction::kRetire;
-    const bool is_filled = ends_.has_target() && ends_.of_target.state != MoveState::kRefused;
+    const bool is_filled =
+        ends_.has_target() && seen_.has_target_node && ends_.of_target.state != MoveState::kRefused;
     if (ends_.of_source.state == MoveState::kUnsealed)
       return give_up("its old volume is writable again");
     if (ends_.is_source_lost() && (!ends_.has_claim || !is_filled))
@@ -145,7 +147,7 @@ class ClaimPlanner {
     if (!ends_.has_claim || (volume && !is_replaced && !names_old_volume()))
       return enter(MovePhase::kDone);
     if (!volume) return write(Write::kCreateVolume);
-    if (!is_replaced && !volume->is_retained) return write(Write::kRetainVolume);
+    // csi-provisioner deletes only the volume of a PersistentVolume that has lost its claim.
     if (!is_replaced)
       return write(volume->is_being_deleted ? Write::kRemoveVolumeFinalizers
                                             : Write::kDeleteVolume);
@@ -174,10 +176,9 @@ class ClaimPlanner {
     const bool is_outdated =
         ends_.link->action == MoveAction::kRetire || ends_.of_source.state == MoveState::kRetired;
     if (is_lost || is_named || !is_outdated) {
-      say(fmt::format("its old volume {} stays, because {}", ends_.source->key.name,
-                      is_lost    ? "it may be the only copy"
-                      : is_named ? "a PersistentVolume names it"
-                                 : "it may be the newest copy"));
+      const char* why = is_named ? "a PersistentVolume names it" : "it may be the newest copy";
+      if (is_lost) why = "it may be the only copy";
+      say(fmt::format("its old volume {} stays, because {}", ends_.source->key.name, why));
       return advise(Remedy::kDestroySource);
     }
     if (!move_.is_being_deleted) return;
@@ -217,6 +218,10 @@ class ClaimPlanner {
       say("its old volume was retired");
       advise(Remedy::kReturnToSource);
     }
+    describe_cancellation(awaits_source, keeps_copy);
+  }
+
+  void describe_cancellation(bool awaits_source, bool keeps_copy) {
     if (awaits_source) await_source("unseal its volume");
     if (awaits_source && !is_late_) return;
     if (!awaits_source && keeps_copy)
@@ -322,7 +327,9 @@ class ClaimPlanner {
                                     {&move_.target_node, &ends_.of_target}})
       if (!end->message.empty()) say(fmt::format("node {}: {}", *node, end->message));
     if (record_.message.empty()) return;
-    if (!record_.copy_time.empty()) advise(Remedy::kAcceptTarget);
+    // If only the source reports a problem, the target may be the one that is lost.
+    const bool misses_source = ends_.is_source_lost() || !ends_.of_target.message.empty();
+    if (misses_source && !record_.copy_time.empty()) advise(Remedy::kAcceptTarget);
     advise(Remedy::kCancel);
   }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "csi_controller/service/desired_object.hpp"
+#include "lib/base/timestamp.hpp"
 
 namespace lvmd::controller {
 namespace {
@@ -65,7 +66,10 @@ std::string describe(Remedy remedy, const VolumeMove& move, const Ends& ends) {
       return fmt::format(
           "if the old volume is lost for good, run `lvmctl move {} --complete --force` "
           "on node {} to use the copy, which has the data of {}",
-          record.target_id, ends.target->spec.node_name, ends.of_target.data_time);
+          record.target_id, ends.target->spec.node_name,
+          parse_time(ends.of_target.data_time)
+              ? ends.of_target.data_time
+              : "an unknown time, and may mix blocks of two rounds");
     case Remedy::kReturnToSource:
       return fmt::format(
           "if the new volume is lost for good, run `lvmctl move {} --cancel --force` "

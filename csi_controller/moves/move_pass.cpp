@@ -109,9 +109,11 @@ Status MovePass::observe_claim(ClaimObserved& seen) {
   seen.volume = persistent_volume_from(volume);
   ASSIGN_OR_RETURN(const auto claim, find(claim_path(record.claim)));
   seen.claim = claim_from(claim);
-  if (!store_.nodes().find(record.source_node)) {
-    ASSIGN_OR_RETURN(seen.has_source_node, store_.node_exists(record.source_node));
-  }
+  const auto has_node = [this](const std::string& name) {
+    return store_.nodes().find(name) ? Result<bool>{true} : store_.node_exists(name);
+  };
+  ASSIGN_OR_RETURN(seen.has_source_node, has_node(record.source_node));
+  ASSIGN_OR_RETURN(seen.has_target_node, has_node(move_.target_node));
   if (!seen.volume || seen.volume->handle.empty() || seen.volume->handle == record.source_id)
     return {};
   if (seen.volume->handle == record.target_id) {
@@ -289,8 +291,6 @@ Status MovePass::write_volume(Write write, const MovedVolume& record, const Clai
     return without_value(send("DELETE", path, options));
   }
   if (write == Write::kRemoveVolumeFinalizers) patch["metadata"]["finalizers"] = nullptr;
-  // With Retain, csi-provisioner leaves the source alone.
-  if (write == Write::kRetainVolume) patch["spec"]["persistentVolumeReclaimPolicy"] = "Retain";
   if (write == Write::kRestorePolicy) {
     patch["spec"]["persistentVolumeReclaimPolicy"] = seen.volume->postponed_policy;
     patch["metadata"]["annotations"][kReclaimPolicyAnnotation] = nullptr;
@@ -304,9 +304,8 @@ Status MovePass::dry_run(const ClaimObserved& seen) {
   record.replacement =
       replacement_of(seen.volume->manifest, record.target_id.empty() ? move_.uid : record.target_id,
                      move_.target_node);
-  for (const Write write :
-       {Write::kRetainVolume, Write::kDeleteVolume, Write::kRemoveVolumeFinalizers,
-        Write::kCreateVolume, Write::kAnnotateClaim}) {
+  for (const Write write : {Write::kDeleteVolume, Write::kRemoveVolumeFinalizers,
+                            Write::kCreateVolume, Write::kAnnotateClaim}) {
     const Status done = write_volume(write, record, seen, DryRun::kYes);
     const Code code = done ? Code::kOk : done.error().code;
     // The API server looks for the old PersistentVolume after it has admitted the new one.

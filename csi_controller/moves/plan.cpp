@@ -101,6 +101,22 @@ void describe_progress(std::span<const Ends> all, bool has_all_data, VolumeMoveS
   status.time_left = status.total_bytes != 0 || has_all_data ? format_time_left(seconds_left) : "";
 }
 
+std::string describe_synced(std::span<const Ends> all, const std::string& without_rounds) {
+  return fmt::format(
+      "{} node {}. {}",
+      std::ranges::any_of(all, &Ends::is_published) ? "waiting for the pods to stop: drain"
+                                                    : "waiting briefly for a pod that may start on",
+      all.front().seen.record.source_node,
+      without_rounds.empty() ? "The downtime follows the recent writes"
+                             : fmt::format("The downtime follows the size ({})", without_rounds));
+}
+
+std::string describe_sealed(const Ends* open) {
+  if (open == nullptr) return "copying the closed volumes";
+  return fmt::format("claim {}: waiting until it is closed, while other claims are sealed",
+                     open->seen.record.claim);
+}
+
 // Sets the phase, the message and the columns while claims are being copied. Returns true if no
 // progress is to be expected now.
 bool describe_copy(std::span<const Ends> all, bool has_problem, VolumeMoveStatus& status) {
@@ -127,22 +143,10 @@ bool describe_copy(std::span<const Ends> all, bool has_problem, VolumeMoveStatus
       activity.empty() ? "waiting until the source node has copied other volumes" : activity;
   if ((are_synced && !has_seal) || !without_rounds.empty())
     status.downtime = without_rounds.empty() ? "FollowsWrites" : "FollowsSize";
-  if (are_synced)
-    status.message = fmt::format(
-        "{} node {}. {}",
-        std::ranges::any_of(all, &Ends::is_published)
-            ? "waiting for the pods to stop: drain"
-            : "waiting briefly for a pod that may start on",
-        all.front().seen.record.source_node,
-        without_rounds.empty() ? "The downtime follows the recent writes"
-                               : fmt::format("The downtime follows the size ({})", without_rounds));
+  if (are_synced) status.message = describe_synced(all, without_rounds);
   if (has_seal) {
     status.phase = MovePhase::kSealed;
-    status.message =
-        open == nullptr
-            ? "copying the closed volumes"
-            : fmt::format("claim {}: waiting until it is closed, while other claims are sealed",
-                          open->seen.record.claim);
+    status.message = describe_sealed(open);
   }
   describe_progress(all, status.phase == MovePhase::kSynced && without_rounds.empty(), status);
   if (has_problem) status.time_left.clear();
@@ -261,7 +265,9 @@ MovePlan plan_move(const VolumeMove& move, std::span<const ClaimObserved> observ
       // Only a refusal decides anything, because the observation may be incomplete.
       if (claim.failure.empty() && !is_pending) record = ends.seen.record;
       claim.is_released = false;
-      if (claim.failure.empty()) record.message = ends.seen.error->message;
+      if (claim.failure.empty())
+        record.message =
+            "the move continues once this request succeeds: " + ends.seen.error->message;
     }
     record.message = truncate_text(record.message);
     if (status.failure.empty()) status.failure = truncate_text(claim.failure);

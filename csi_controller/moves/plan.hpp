@@ -28,6 +28,7 @@ struct ClaimObserved {
   std::optional<PersistentVolume> volume{};
   std::optional<Claim> claim{};
   bool has_source_node = true;
+  bool has_target_node = true;
   // A pod that needs the claim, and is bound to the node that the claim has left.
   std::string stranded_pod{};
 
@@ -59,7 +60,6 @@ enum class Write : std::uint8_t {
   // Asks the API server whether it would accept the writes below.
   kDryRun,
   // Of the PersistentVolume and the claim, in this order.
-  kRetainVolume,
   kDeleteVolume,
   kRemoveVolumeFinalizers,
   kCreateVolume,

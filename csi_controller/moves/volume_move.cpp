@@ -117,7 +117,6 @@ std::optional<PersistentVolume> persistent_volume_from(const json& object) {
       .resource_version = string_member(metadata, "resourceVersion"),
       .handle = string_member(member(spec, "csi"), "volumeHandle"),
       .is_bound = string_member(member(object, "status"), "phase") == "Bound",
-      .is_retained = string_member(spec, "persistentVolumeReclaimPolicy") == "Retain",
       .is_being_deleted = metadata.contains("deletionTimestamp"),
       .postponed_policy = string_member(member(metadata, "annotations"), kReclaimPolicyAnnotation),
       .manifest = object};

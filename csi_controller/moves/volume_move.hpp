@@ -90,7 +90,6 @@ struct PersistentVolume {
   std::string resource_version{};
   std::string handle{};
   bool is_bound = false;
-  bool is_retained = false;
   bool is_being_deleted = false;
   // The value of kReclaimPolicyAnnotation.
   std::string postponed_policy{};

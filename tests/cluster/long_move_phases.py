@@ -160,6 +160,18 @@ class Phases(MovePhasesCase):
             move.wait("Failed", REFUSAL)
         self.assertNotIn("Switching", move.phases())
 
+    def test_a_policy_keeps_retained_volumes(self) -> None:
+        """The switch deletes the PersistentVolume as the dry run has seen it. [C-MOVE-3]"""
+        other = self.used_volume("other", "a")["metadata"]["name"]
+        self.plane.kubectl("patch", "pv", other, '--patch={"spec": {"persistentVolumeReclaimPolicy": "Retain"}}')
+        self.addCleanup(self.plane.kubectl, "patch", "pv", other,
+                        '--patch={"spec": {"persistentVolumeReclaimPolicy": "Delete"}}')
+        move, volume = self.begin("data", "Sealed")
+        with self.policy(other, "DELETE", "oldObject.spec.persistentVolumeReclaimPolicy != 'Retain'"):
+            self.fill(volume)
+            self.hand_over(volume)
+            move.wait("Done")
+
     def test_a_pod_on_the_old_node_is_named(self) -> None:
         """It comes during the seal, without a cordon. [C-MOVE-3]"""
         move, volume = self.begin("data", "Sealed")

@@ -60,7 +60,6 @@ ClaimObserved observation_of(const Objects& objects, const ClaimObjects& own) {
   if (own.volume.handle != End::kNone)
     seen.volume = {.handle = own.volume.handle == End::kSource ? kSourceId : kTargetId,
                    .is_bound = own.volume.is_bound,
-                   .is_retained = own.volume.is_retained,
                    .is_being_deleted = own.volume.is_deleted,
                    .postponed_policy = own.volume.has_postponed_policy ? "Delete" : "",
                    .manifest = {{"spec", {{"csi", {{"driver", "topolvm.io"}}}}}}};
@@ -152,7 +151,6 @@ bool write_volume(Write write, const ClaimObjects& seen, ClaimObjects& own) {
     return true;
   }
   if (bytes_of(seen.volume) != bytes_of(volume)) return false;
-  if (write == Write::kRetainVolume) volume.is_retained = true;
   if (write == Write::kDeleteVolume) volume.is_deleted = true;
   if (write == Write::kRestorePolicy) volume.is_retained = volume.has_postponed_policy = false;
   if (write == Write::kRemoveVolumeFinalizers && volume.is_deleted) {
@@ -250,7 +248,6 @@ const char* name_of(Write write) {
                               "the controller marks a spare copy",
                               "the controller deletes a LogicalVolume",
                               "the controller makes a dry run",
-                              "the controller retains the PersistentVolume",
                               "the controller deletes the PersistentVolume",
                               "the controller removes the finalizers of the PersistentVolume",
                               "the controller creates the PersistentVolume",
