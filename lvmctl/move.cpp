@@ -20,28 +20,8 @@ namespace {
 
 using client::EndStep;
 
-// The id of a move is also the name of its copy. It follows from the UUID of the source (by
-// FNV-1a), so that a repeated command finds the copy, and no other volume does.
-std::string move_id(std::string_view uuid) {
-  std::uint64_t hash = 0xcbf29ce484222325U;
-  std::string id;
-  for (int half = 0; half < 2; ++half) {
-    for (const char c : fmt::format("move/{}/", uuid))
-      hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
-    id += fmt::format("{:016x}", hash);
-  }
-  for (const std::size_t at : {8U, 13U, 18U, 23U}) id.insert(at, "-");
-  return id;
-}
-
 bool belongs_to_object(const Volume& volume) {
   return !volume.status.claim().empty() || !volume.status.owner().empty();
-}
-
-// `lvmctl remove` takes a volume whose name is a UUID for that of a claim.
-std::string removal_of(const std::string& volume) {
-  const bool needs_force = is_uuid(volume.substr(volume.rfind('/') + 1));
-  return fmt::format("`lvmctl remove {}{}`", volume, needs_force ? " --force" : "");
 }
 
 // Returns the copies of volumes with this name that have not taken the name yet.
@@ -52,6 +32,19 @@ std::vector<Volume> copies_of(const v1::NodeStatus& node, const std::string& nam
       if (volume.copy_of() == name && volume.copied_by() == volume.name())
         copies.push_back({group.name(), volume});
   return copies;
+}
+
+// Without the source, nothing tells which copy is that of the last volume with the name.
+Status check_single(const std::vector<Volume>& copies, const std::string& name) {
+  if (copies.size() == 1) return {};
+  std::string list;
+  for (const Volume& copy : copies)
+    list += fmt::format("; {} removes that of {} in class {}", removal_of(copy.name()),
+                        format_size(copy.status.size_bytes()), copy.status.device_class());
+  return fail(
+      Code::kFailedPrecondition,
+      "several volumes {} have left copies: keep only the wanted one, and repeat the command{}",
+      name, list);
 }
 
 // Executes the steps of plan_local_move().
@@ -65,6 +58,7 @@ class LocalMove {
     const bool is_first_attempt = !copy_;
     MoveCommand command = options_.force ? MoveCommand::kForceCancel : MoveCommand::kCancel;
     if (!options_.moves.cancels) command = MoveCommand::kMove;
+    if (command == MoveCommand::kMove && copy_) RETURN_IF_ERROR(check_copy_again());
     // Set while the command undoes a move that was refused.
     Status refusal;
     for (;;) {
@@ -84,12 +78,6 @@ class LocalMove {
   }
 
  private:
-  static bool is_refusal(const Error& error) {
-    if (error.reason == reason::kVolumeInUse) return false;
-    return error.code == Code::kFailedPrecondition || error.code == Code::kAlreadyExists ||
-           error.code == Code::kInvalidArgument || error.reason == reason::kBackupUnderWay;
-  }
-
   client::MoveClient client_of(const Volume& volume) {
     return {daemon_.connection(), volume.key(), id_};
   }
@@ -102,7 +90,7 @@ class LocalMove {
       if (source.error().code != Code::kNotFound || copies.empty())
         return std::unexpected(source.error());
       // The source was removed, or an earlier command has ended between the two renames.
-      std::ranges::partition(copies, [](const auto& one) { return one.status.restore().empty(); });
+      RETURN_IF_ERROR(check_single(copies, name_));
       copy_ = copies.front();
       id_ = copy_->name();
       return {};
@@ -171,6 +159,16 @@ class LocalMove {
     return {};
   }
 
+  Status check_copy_again() {
+    RETURN_IF_ERROR(observe());
+    const auto& source = observed_.source;
+    const v1::MoveState& copy = *observed_.copy;
+    if (!source || !source->readable() || source->retired() || copy.complete() || copy.accepted())
+      return {};
+    return client_of(*copy_).save(with_full_check(copy.checkpoint(), name_, source->size_bytes()),
+                                  client::plan_offer(*source, name_, {}));
+  }
+
   // An expansion ends the running round.
   bool is_expanded() {
     const auto now = source_ ? client_of(*source_).find().value_or(std::nullopt) : std::nullopt;
@@ -206,7 +204,7 @@ class LocalMove {
                                     .tags = {source.tags().begin(), source.tags().end()}}));
     ASSIGN_OR_RETURN(copy_, daemon_.volume(id_, options_.device_class));
     is_open_ = false;
-    return check_rename(*copy_, name_);
+    return prepare_switch();
   }
 
   Status check_rename(const Volume& volume, const std::string& name) {
@@ -215,13 +213,15 @@ class LocalMove {
     return client_of(volume).rename(name, /*validate_only=*/true);
   }
 
-  // Does all that can be refused, because the move cannot be cancelled afterwards.
+  // Does all that can be refused. The limits are also those of a copy that is accepted later.
   Status prepare_switch() {
     RETURN_IF_ERROR(check_rename(*source_, old_name_));
     RETURN_IF_ERROR(check_rename(*copy_, name_));
     ASSIGN_OR_RETURN(const auto now, daemon_.volume(name_, source_->status.device_class()));
     ASSIGN_OR_RETURN(const auto limits, parse_io_limits("io_limits", now.status.io_limits()));
-    return limits.is_unlimited() ? Status{} : set_limits(daemon_, copy_->key(), limits);
+    if (limits.is_unlimited() && copy_->status.io_limits().empty() && !has_limits_) return {};
+    has_limits_ = true;
+    return set_limits(daemon_, copy_->key(), limits);
   }
 
   Status rename_source() {
@@ -295,6 +295,12 @@ class LocalMove {
   Status end(LocalStep step) {
     const std::string& volume = options_.volume;
     if (step == LocalStep::kRenameCopy) return rename_copy();
+    // Under the id as its name, a copy that stays would count as that of the next move too.
+    if (step == LocalStep::kCancelled && copy_ && observed_.copy->complete()) {
+      const std::string name = new_uuid();
+      RETURN_IF_ERROR(client_of(*copy_).rename(name));
+      id_ = name;
+    }
     if (step == LocalStep::kCancelled)
       return report(daemon_, options_, source_->key(),
                     fmt::format("Cancelled the move. Volume {} is writable.{}", name_,
@@ -303,8 +309,9 @@ class LocalMove {
         fmt::format(", and `lvmctl move {} --complete --force` makes it usable", id_);
     if (step == LocalStep::kRefuseNoSource)
       return fail(Code::kNotFound,
-                  "volume {} is lost, so its unfinished copy stays: {} removes it{}", name_,
-                  removal_of(id_), observed_.copy->data_time().empty() ? "" : accept);
+                  "a volume {} is lost, so its unfinished copy of {} stays: {} removes it{}", name_,
+                  format_size(copy_->status.size_bytes()), removal_of(id_),
+                  observed_.copy->data_time().empty() ? "" : accept);
     if (step == LocalStep::kRefuseTooLate)
       return fail(
           Code::kFailedPrecondition,
@@ -328,7 +335,7 @@ class LocalMove {
     const std::string& device_class = copy_->status.device_class();
     std::string text = fmt::format("Moved volume {} to class {}", name_, device_class);
     if (observed_.copy->accepted())
-      text += fmt::format(". It is the accepted copy of {}.", observed_.copy->data_time());
+      text += ". " + describe_data(*observed_.copy);
     else if (has_renamed_)
       text += fmt::format(", and verified it. {} removes the old copy.", removal_of(old_name_));
     else
@@ -336,18 +343,11 @@ class LocalMove {
     return report(daemon_, options_, {name_, device_class}, text);
   }
 
-  // udev reads every volume whose name is not a UUID.
-  static std::string old_name_of(const std::string& name) {
-    constexpr std::size_t kLongestPrefix = 32;
-    if (is_uuid(name)) return new_uuid();
-    return fmt::format("{}-old-{}", name.substr(0, kLongestPrefix), new_uuid().substr(0, 4));
-  }
-
   Daemon& daemon_;
   const Options& options_;
   const std::uint64_t rate_;
   const std::string name_;
-  const std::string old_name_ = old_name_of(name_);
+  const std::string old_name_ = old_name_of(name_, new_uuid());
   std::string id_;
   std::optional<Volume> source_;
   std::optional<Volume> copy_;
@@ -355,6 +355,7 @@ class LocalMove {
   bool is_open_ = false;
   bool has_asked_ = false;
   bool has_renamed_ = false;
+  bool has_limits_ = false;
   std::string without_rounds_;
   std::chrono::steady_clock::time_point next_round_{};
 };
@@ -367,8 +368,7 @@ Status accept_copy(Daemon& daemon, const Options& options) {
   RETURN_IF_ERROR(move.accept());
   ASSIGN_OR_RETURN(const auto state, move.state());
   return report(daemon, options, copy.key(),
-                fmt::format("Volume {} is usable. It has the data of {}, and no later writes.",
-                            copy.name(), state.data_time()));
+                fmt::format("Volume {} is usable. {}", copy.name(), describe_data(state)));
 }
 
 }  // namespace

@@ -1,5 +1,13 @@
 #include "lvmctl/move_plan.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/api/names.hpp"
+#include "lib/base/reason.hpp"
+#include "lib/base/timestamp.hpp"
+
 namespace lvmd::ctl {
 namespace {
 
@@ -62,6 +70,59 @@ LocalPlan plan_local_move(MoveCommand command, const LocalMoveObserved& observed
   if (copy.checkpoint().filled() && copy.readable()) return plan_switch(observed);
   if (!client::unused_snapshots(copy).empty()) return {LocalStep::kCopy, EndStep::kRemoveSnapshots};
   return {LocalStep::kRound};
+}
+
+v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, const std::string& name,
+                               std::uint64_t size_bytes) {
+  // The checks follow the data, at the positions from the size on.
+  if (checkpoint.filled()) {
+    checkpoint.set_filled(false);
+    checkpoint.clear_base();
+    checkpoint.set_partial(name);
+    checkpoint.set_partial_time(checkpoint.time());
+    checkpoint.set_position(size_bytes);
+  }
+  checkpoint.set_position(std::min(checkpoint.position(), size_bytes));
+  checkpoint.set_rounds(std::min(checkpoint.rounds(), 1U));
+  return checkpoint;
+}
+
+// The hash is FNV-1a.
+std::string move_id(std::string_view uuid) {
+  std::uint64_t hash = 0xcbf29ce484222325U;
+  std::string id;
+  for (int half = 0; half < 2; ++half) {
+    for (const char c : fmt::format("move/{}/", uuid))
+      hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
+    id += fmt::format("{:016x}", hash);
+  }
+  for (const std::size_t at : {8U, 13U, 18U, 23U}) id.insert(at, "-");
+  return id;
+}
+
+std::string old_name_of(const std::string& name, const std::string& uuid) {
+  constexpr std::size_t kLongestPrefix = 32;
+  // udev reads every volume whose name is not a UUID.
+  if (is_uuid(name)) return uuid;
+  return fmt::format("{}-old-{}", name.substr(0, kLongestPrefix), uuid.substr(0, 4));
+}
+
+// `lvmctl remove` takes a volume whose name is a UUID for that of a claim.
+std::string removal_of(const std::string& volume) {
+  const bool needs_force = is_uuid(volume.substr(volume.rfind('/') + 1));
+  return fmt::format("`lvmctl remove {}{}`", volume, needs_force ? " --force" : "");
+}
+
+bool is_refusal(const Error& error) {
+  if (error.reason == reason::kVolumeInUse) return false;
+  return error.code == Code::kFailedPrecondition || error.code == Code::kAlreadyExists ||
+         error.code == Code::kInvalidArgument || error.reason == reason::kBackupUnderWay;
+}
+
+std::string describe_data(const v1::MoveState& accepted) {
+  if (parse_time(accepted.data_time()))
+    return fmt::format("It has the data of {}, and no later writes.", accepted.data_time());
+  return "Version 0.2.0 made this copy, so it may mix older and newer blocks: check its data.";
 }
 
 }  // namespace lvmd::ctl

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "lib/client/move_plan.hpp"
 
@@ -49,5 +50,26 @@ struct LocalPlan {
 
 // Returns the next step. The function is pure. At least one of the two volumes must exist.
 [[nodiscard]] LocalPlan plan_local_move(MoveCommand command, const LocalMoveObserved& observed);
+
+// Returns the checkpoint from which the next round compares the whole copy with the source `name`.
+// The copy has a device between two commands, so something else may have written to it.
+[[nodiscard]] v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, const std::string& name,
+                                             std::uint64_t size_bytes);
+
+// Returns the id of a move, which is also the name of its copy. It follows from the UUID of the
+// source, so that a repeated command finds the copy, and no other volume does.
+[[nodiscard]] std::string move_id(std::string_view uuid);
+
+// Returns the name that a source gets after its move. `uuid` is a random UUID.
+[[nodiscard]] std::string old_name_of(const std::string& name, const std::string& uuid);
+
+// Returns the command that removes the volume, for a message.
+[[nodiscard]] std::string removal_of(const std::string& volume);
+
+// Returns true if a first attempt that fails with this error is undone instead of being kept.
+[[nodiscard]] bool is_refusal(const Error& error);
+
+// Returns a sentence about the data of an accepted copy.
+[[nodiscard]] std::string describe_data(const v1::MoveState& accepted);
 
 }  // namespace lvmd::ctl

@@ -86,6 +86,9 @@ class MoveClient {
 
   [[nodiscard]] static v1::RoundRequest request(const v1::MoveState& target);
 
+  // Records the checkpoint, and the source and the content of the offer.
+  [[nodiscard]] Status save(const v1::Checkpoint& checkpoint, const v1::RoundOffer& offer);
+
   // Makes the target usable with the data of its last complete round [P-MOVE-8]. Idempotent.
   [[nodiscard]] Status accept();
 
@@ -97,7 +100,6 @@ class MoveClient {
                                const std::function<Status(const v1::Progress&)>& report);
 
  private:
-  [[nodiscard]] Status save(const v1::Checkpoint& checkpoint, const v1::RoundOffer& offer);
   [[nodiscard]] Result<std::string> take_snapshot();
   [[nodiscard]] Status remove(const std::string& name, const std::string& spare_of = {});
   [[nodiscard]] Status stop_mover(v1::Operation operation);

@@ -57,6 +57,7 @@ TEST_CASE("an object with the right name and another identity fails the move [C-
   SECTION("the claim's volume") { claim.claim->volume_name = "another"; }
   SECTION("the handle") { claim.volume->handle = "another"; }
   SECTION("a deleted source") { claim.source->removal_wanted = true; }
+  SECTION("a deleted Node of the target") { claim.has_target_node = false; }
   SECTION("a refused write") { claim.error = make_error(Code::kInvalidArgument, "no"); }
   CHECK(plan_of(seen).record.phase == MovePhase::kCancelling);
 }
@@ -235,6 +236,26 @@ TEST_CASE("a target refuses a round that does not follow its checkpoint [P-MOVE-
   CHECK_FALSE(client::start_of(at, offer_of("2", "", 1), kTime));
   at.clear_partial();
   CHECK_FALSE(client::start_of(at, offer_of("3", "2", 0), kTime));
+}
+
+TEST_CASE("a repeated lvmctl move compares the whole copy again [P-MOVE-5]") {
+  constexpr std::uint64_t kSize = 8;
+  v1::MoveState source = state_of({.exists = true, .is_sealed = true, .snapshots = 0b1});
+  v1::Checkpoint at = to_proto({.has_rounds = true, .base = 1});
+  SECTION("between rounds") {}
+  SECTION("during the check of the last round") {
+    at.set_partial(kSourceName);
+    at.set_position(kSize + 1);
+  }
+  SECTION("after the last round") {
+    at = to_proto({.has_rounds = true, .is_filled = true, .base = kSourceImage});
+  }
+  v1::RoundRequest request;
+  *request.mutable_checkpoint() = ctl::with_full_check(at, kSourceName, kSize);
+  const v1::RoundOffer offer = client::plan_offer(source, kSourceName, request);
+  CHECK(offer.stream().check() == v1::Stream::CHECK_ALL);
+  CHECK(offer.stream().position() <= kSize);
+  CHECK(client::start_of(request.checkpoint(), offer, kTime));
 }
 
 TEST_CASE("lvmctl starts again after an expansion, and leaves the moves of a cluster [P-MOVE-9]") {

@@ -156,8 +156,35 @@ def test_an_accepted_copy_outlives_the_return_of_its_source(host: DiskHost) -> N
     for words in ("--cancel", "--class thin"):
         said = host.refuses(f"move back {words}", FAILED, "has been usable").errors
         assert_both_stay()
-    assert f"{copy} stays" in host.ctl(advised(said, "--cancel --force")).out
+    [copy] = re.findall(r"copy (\S+) stays", host.ctl(advised(said, "--cancel --force")).out)
     assert_both_stay()
-    host.change(advised(said, "remove "))
-    host.ctl(advised(said, "--class"))
-    assert digest(host, "/dev/vg/back", 4) == written
+    host.ctl("move back --class thick")
+    assert (digest(host, "/dev/vg/back", 4), digest(host, f"/dev/vg/{copy}", 4)) == (source, written)
+
+
+def test_a_write_to_an_unfinished_copy_fails_the_verification(host: DiskHost) -> None:
+    """[P-MOVE-5] It comes between two commands, as from a mount by the file system's UUID."""
+    expected = raw(host, "touched", 4, "far")
+    copy = in_sync(host, "touched", "thick")
+    overwrite(host, f"/dev/vg/{copy}", 1)
+    host.shell("systemctl stop keeper")
+    host.refuses("move touched --class thick", UNAVAILABLE, "differs from its source")
+    host.ctl("move touched --class thick")
+    assert digest(host, "/dev/vg/touched", 4) == expected
+
+
+def test_two_lost_volumes_of_one_name_leave_copies(host: DiskHost) -> None:
+    """[P-MOVE-3, P-MOVE-8] The person chooses, and the accepted copy has the volume's limits."""
+    copies = []
+    for mib, device_class in ((8, "thick"), (4, "thin")):
+        expected = raw(host, "again", mib, "far")
+        host.ctl("limit again --write-iops 500")
+        copies.append(in_sync(host, "again", device_class))
+        host.shell("systemctl stop keeper")
+        host.change("remove again --yes")
+    said = host.refuses("move again --class thin", FAILED, "several volumes").errors
+    host.change(advised(said, copies[0]))
+    host.ctl(advised(host.ctl("move again --class thin", NOT_FOUND).errors, "--complete"))
+    host.ctl("move again --class thin")
+    assert digest(host, "/dev/vg/again", 4) == expected
+    assert "500" in str(host.json("describe again")["ioLimits"])
