@@ -101,6 +101,10 @@ void describe_progress(std::span<const Ends> all, bool has_all_data, VolumeMoveS
   status.time_left = status.total_bytes != 0 || has_all_data ? format_time_left(seconds_left) : "";
 }
 
+bool has_synced(const MoveStatus& target) {
+  return target.state == MoveState::kSynced || target.state == MoveState::kFilled;
+}
+
 std::string describe_synced(std::span<const Ends> all, const std::string& without_rounds) {
   return fmt::format(
       "{} node {}. {}",
@@ -129,7 +133,7 @@ bool describe_copy(std::span<const Ends> all, bool has_problem, VolumeMoveStatus
     if (ends.phase() != MovePhase::kCopying) continue;
     const MoveStatus& target = ends.of_target;
     const std::string about = fmt::format("claim {}: ", ends.seen.record.claim);
-    const bool is_synced = target.state == MoveState::kSynced || target.state == MoveState::kFilled;
+    const bool is_synced = has_synced(target);
     const bool is_sealed = ends.of_source.state == MoveState::kSealed;
     if (!target.without_rounds.empty()) without_rounds = about + target.without_rounds;
     if (!is_synced && ends.of_source.state != MoveState::kQueued)
