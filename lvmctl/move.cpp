@@ -58,7 +58,7 @@ class LocalMove {
     const bool is_first_attempt = !copy_;
     MoveCommand command = options_.force ? MoveCommand::kForceCancel : MoveCommand::kCancel;
     if (!options_.moves.cancels) command = MoveCommand::kMove;
-    if (command == MoveCommand::kMove && copy_) RETURN_IF_ERROR(check_copy_again());
+    if (command == MoveCommand::kMove && copy_) RETURN_IF_ERROR(resume_copy());
     // Set while the command undoes a move that was refused.
     Status refusal;
     for (;;) {
@@ -159,14 +159,16 @@ class LocalMove {
     return {};
   }
 
-  Status check_copy_again() {
+  // The new checkpoint also activates the copy.
+  Status resume_copy() {
     RETURN_IF_ERROR(observe());
     const auto& source = observed_.source;
     const v1::MoveState& copy = *observed_.copy;
-    if (!source || !source->readable() || source->retired() || copy.complete() || copy.accepted())
-      return {};
-    return client_of(*copy_).save(with_full_check(copy.checkpoint(), name_, source->size_bytes()),
-                                  client::plan_offer(*source, name_, {}));
+    if (!source || !(source->readable() || source->retired())) return {};
+    if (copy.complete() || copy.accepted()) return {};
+    v1::Checkpoint at = copy.checkpoint();
+    if (!source->retired()) at = with_full_check(at, name_, source->size_bytes());
+    return client_of(*copy_).save(at, client::plan_offer(*source, name_, {}));
   }
 
   // An expansion ends the running round.

@@ -138,7 +138,7 @@ std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv)
         "run `lvmctl remove --force {}/{}`",
         group.name, snapshot->name);
   if (const LogicalVolume* const pool = group.find(lv.pool);
-      pool != nullptr && !pool->pool_condition && !lv.attr.ends_with('k'))
+      pool != nullptr && !pool->pool_condition && !lv.skips_activation())
     return fmt::format(
         "the volume is not active, and neither is its thin pool: run `lvmctl repair {}/{}`",
         group.name, pool->name);

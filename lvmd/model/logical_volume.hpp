@@ -154,6 +154,8 @@ struct LogicalVolume {
   [[nodiscard]] bool is_active() const { return device && device->live_table; }
   [[nodiscard]] bool is_visible() const { return role != LvRole::kInternal; }
   // The temporary mirror that pvmove creates.
+  // LVM's activation skip flag: only `lvchange -ay -K` activates the volume.
+  [[nodiscard]] bool skips_activation() const { return attr.ends_with('k'); }
   [[nodiscard]] bool is_pvmove() const { return attr.starts_with('p'); }
   // An image of a RAID volume or of a mirror.
   [[nodiscard]] bool is_leg() const {

@@ -204,6 +204,10 @@ Status check_restored(std::string_view field, const LogicalVolume& lv) {
       .with(key::kTransfer, *restore);
 }
 
+bool is_local_target(std::string_view name, std::span<const std::string> tags) {
+  return restore_begun(tags) == name && find_value(tags, kCopyOfKey) && !owner_of(tags);
+}
+
 Status check_not_sealed(std::string_view field, const LogicalVolume& lv) {
   const auto move = find_value(lv.tags, kSealedKey);
   if (!move) return {};

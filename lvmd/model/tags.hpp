@@ -85,6 +85,9 @@ inline constexpr std::string_view kAcceptedKey = "accepted";
 // usable, or is its retired source. Any other copy may have writes of its own [P-MOVE-9].
 [[nodiscard]] Status check_spare_copy(const LogicalVolume& lv, std::string_view id);
 
+// True for the unfinished copy of `lvmctl move`, whose source is on the same host [P-MOVE-10].
+[[nodiscard]] bool is_local_target(std::string_view name, std::span<const std::string> tags);
+
 // Returns FailedPrecondition if a move has sealed the volume. `field` names it in the request.
 [[nodiscard]] Status check_not_sealed(std::string_view field, const LogicalVolume& lv);
 

@@ -138,6 +138,31 @@ def test_the_host_finds_only_the_new_copy(host: DiskHost) -> None:
     assert host.shell(f"lvs --noheadings --binary -o skip_activation vg/{old}") == "0"
 
 
+@pytest.mark.parametrize("target", ["far", "thick"])
+def test_the_host_does_not_find_an_unfinished_copy(host: DiskHost, target: str) -> None:
+    """[P-MOVE-10] Without udev's link to the source, libblkid scans all devices."""
+    name = f"away-{target}"
+    checksum = host.fill(name, device_class="thin")
+    host.ctl(f"unmount {name}")
+    uuid = host.shell(f"blkid -p -s UUID -o value /dev/vg/{name}")
+    copy = in_sync(host, name, target)
+    host.shell("systemctl stop keeper")
+    copies = host.shell(f"lvs --noheadings -o lv_dm_path -S 'lv_name={copy}||origin={copy}'").split()
+    assert len(copies) == (2 if target == "far" else 1)
+    found = f"blkid -c /dev/null -t UUID={uuid} -o device | grep -F -e {' -e '.join(copies)}"
+    assert host.run(found)[0] == 0
+    host.until(f"lvchange -an vg/{name}")
+    host.until(f"! ({found})")
+
+    host.shell("sync")
+    reboot(host)
+    assert host.run(found)[0] == 1
+    assert all(group["healthy"] for group in host.json("status")["volumeGroups"])
+    host.ctl(f"move {name} --class {target}")
+    assert host.checksum(name) == checksum
+    assert host.shell(f"lvs --noheadings --binary -o skip_activation -S lv_name={name}") == "0"
+
+
 def test_an_accepted_copy_outlives_the_return_of_its_source(host: DiskHost) -> None:
     """[P-MOVE-8, P-MOVE-9] The last case, because it pulls a disk."""
     source = raw(host, "back", 4, "far")

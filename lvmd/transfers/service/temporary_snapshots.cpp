@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <set>
+#include <algorithm>
 
 #include "lib/base/log.hpp"
 #include "lvmd/model/capacity/available.hpp"
@@ -20,6 +20,25 @@ constexpr std::chrono::seconds kRemovalRetry{30};
 constexpr std::chrono::seconds kIdleLimit{30};
 // The reconciler repeats a request at least once a minute, and returns after a boot.
 constexpr std::chrono::minutes kIdleLimitWithOwner{10};
+
+void deactivate_target(volumes::Backend& backend, const model::VolumeGroup& group,
+                       const model::LogicalVolume& lv) {
+  const auto worker = backend.worker(group.name);
+  if (worker == nullptr) return;
+  internal::WorkerRequest request;
+  request.mutable_tags()->set_name(lv.name);
+  request.mutable_tags()->set_deactivate(true);
+  worker->submit(
+      std::move(request), "deactivating the unfinished copy " + lv.path,
+      [path = lv.path](const volumes::ChangeResult& outcome) {
+        if (outcome)
+          log::notice(fmt::format("deactivated {}, because the source of its move is away", path));
+        else
+          log::warning(
+              fmt::format("cannot deactivate the unfinished copy {}: {}. lvmd keeps trying", path,
+                          outcome.error().message));
+      });
+}
 
 void remove_snapshot(volumes::Backend& backend, const model::DeviceClass& device_class,
                      const model::LogicalVolume& lv) {
@@ -74,6 +93,18 @@ std::optional<std::chrono::seconds> idle_limit(const model::VolumeGroup& group,
   return kIdleLimitWithOwner;
 }
 
+bool stands_in_for_source(const model::LogicalVolume& lv, const Groups& groups) {
+  if (!lv.is_active() || !model::is_local_target(lv.name, lv.tags) ||
+      model::find_value(lv.tags, model::kAcceptedKey))
+    return false;
+  return std::ranges::none_of(groups, [&lv](const auto& group) {
+    const model::LogicalVolume* const source =
+        group->find(model::find_value(lv.tags, model::kCopyOfNameKey).value_or(""));
+    return source != nullptr && source->is_active() &&
+           model::lineage_of(*source) == model::find_value(lv.tags, model::kCopyOfKey);
+  });
+}
+
 TemporarySnapshots::TemporarySnapshots(volumes::Backend& backend, TransferIndex& index)
     : backend_(backend), index_(index) {
   backend_.set_listener([this] {
@@ -121,9 +152,30 @@ bool TemporarySnapshots::is_due(const model::VolumeGroup& group, const model::Lo
   return true;
 }
 
+void TemporarySnapshots::sweep_targets(const model::ClassCatalog& catalog,
+                                       std::set<std::string>& seen) {
+  Groups groups;
+  for (const model::DeviceClass& device_class : catalog.device_classes)
+    if (auto group = backend_.read_model().group(device_class.volume_group))
+      groups.insert(*std::move(group));
+  const auto now = Clock::now();
+  for (const auto& group : groups)
+    for (const model::LogicalVolume& lv : group->logical_volumes) {
+      if (!stands_in_for_source(lv, groups)) continue;
+      seen.insert(lv.id);
+      std::unique_lock lock{mutex_};
+      Clock::time_point& retry_at = snapshots_[lv.id].retry_at;
+      if (now < retry_at) continue;
+      retry_at = now + kRemovalRetry;
+      lock.unlock();
+      deactivate_target(backend_, *group, lv);
+    }
+}
+
 void TemporarySnapshots::sweep() {
   const auto catalog = backend_.catalog();
   std::set<std::string> seen;
+  sweep_targets(*catalog, seen);
   for (const model::DeviceClass& device_class : catalog->device_classes) {
     const auto view = backend_.read_model().view(device_class.volume_group);
     if (!view) continue;

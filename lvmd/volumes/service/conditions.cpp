@@ -24,9 +24,8 @@ std::optional<model::Condition> reported_condition(const model::VolumeGroup& gro
   // LVM shows the parts of a leg as volumes while it replaces the leg.
   if (lv.name.contains("_rimage_") || lv.name.contains("_rmeta_")) return std::nullopt;
   model::Condition condition = current_condition(group, lv);
-  // A final "k" in lv_attr is the activation skip flag.
   if (condition.reason == model::kVolumeInactive &&
-      (is_changing || !model::is_managed(lv) || lv.attr.ends_with('k')))
+      (is_changing || !model::is_managed(lv) || lv.skips_activation()))
     return std::nullopt;
   return condition;
 }

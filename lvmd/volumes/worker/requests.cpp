@@ -148,7 +148,8 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                                   .only_if_blank = call.if_blank(),
                                   .rename = call.rename(),
                                   .expected = {call.expected().begin(), call.expected().end()},
-                                  .validate_only = call.validate_only()},
+                                  .validate_only = call.validate_only(),
+                                  .deactivate = call.deactivate()},
                                  caller);
     }
     case internal::WorkerRequest::kHiddenAcknowledged:

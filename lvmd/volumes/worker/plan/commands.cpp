@@ -197,7 +197,8 @@ lvm::LvmCommand min_size_create_dry_run(const VolumeSpec& spec, NewVolume volume
 lvm::LvmCommand snapshot_command(const VolumeSpec& spec, const std::string& name, bool udev_sync) {
   lvm::LvmCommand command{"lvcreate"};
   if (!udev_sync) command.without_udev_sync();
-  command.flag("-y").flag("-s").option("-k", "n").option("-a", "y");
+  command.flag("-y").flag("-s").option("-k", spec.skips_activation ? "y" : "n").option("-a", "y");
+  if (spec.skips_activation) command.flag("-K");
   if (spec.creation.access_type == "ro") command.option("-p", "r");
   command.option("-n", name);
   add_tags(command, spec);

@@ -29,6 +29,8 @@ struct VolumeSpec {
   // Tags that lvmd may change later, which check_identical() does not compare [P-TAG-6].
   std::vector<std::string> mutable_tags{};
   VolumeAttributes attributes{};
+  // Only for snapshots: no boot activates the volume.
+  bool skips_activation = false;
 };
 
 // Returns AlreadyExists, with the first field that differs, unless `existing` matches `spec`. This

@@ -248,6 +248,7 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
         .with(key::kExisting, model::usable_size(*source).value);
   const model::Bytes size = std::max(requested, source->size);
   spec.creation.size = size;
+  spec.skips_activation = model::is_local_target(source->name, source->tags);
   // Otherwise no volume could leave a pool that is fully provisioned.
   if (move) {
     // With this code, the move goes on without rounds.

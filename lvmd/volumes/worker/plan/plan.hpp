@@ -92,6 +92,8 @@ struct TagsRequest {
   std::map<std::string, std::string> expected{};
   // If true, a rename is only checked.
   bool validate_only = false;
+  // If true, the request only deactivates an unfinished copy and its snapshots [P-MOVE-10].
+  bool deactivate = false;
 };
 
 // Plans a new volume (P-CREATE). The plan is empty if an identical volume exists (P-IDEM).

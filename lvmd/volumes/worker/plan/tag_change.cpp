@@ -120,6 +120,39 @@ Status add_seal(Plan& plan, const model::VolumeGroup& group, const model::Logica
   return {};
 }
 
+// The unfinished copy has the UUID and the label of the volume's file system. libblkid would find
+// it after a boot without the source [P-MOVE-10].
+void add_activation_skip(lvm::LvmCommand& command, const model::LogicalVolume& lv,
+                         std::span<const std::string> after) {
+  const bool skips = model::is_local_target(lv.name, after);
+  if (skips != lv.skips_activation() && (skips || model::is_local_target(lv.name, lv.tags)))
+    command.option("-k", skips ? "y" : "n");
+}
+
+// A client records a checkpoint or an acceptance before it uses the target.
+bool resumes_target(const model::LogicalVolume& lv, const TagsRequest& request) {
+  return model::is_local_target(lv.name, lv.tags) &&
+         std::ranges::any_of(request.add, [](const std::string& tag) {
+           const std::string_view key = model::private_key(tag);
+           return key == model::kCheckpointKey || key == model::kAcceptedKey;
+         });
+}
+
+Plan plan_deactivation(const model::VolumeGroup& group, const model::LogicalVolume& target) {
+  Plan plan;
+  plan.intent.volume = target.name;
+  plan.single_commit = true;
+  if (!model::is_local_target(target.name, target.tags) ||
+      model::find_value(target.tags, model::kAcceptedKey))
+    return plan;
+  // The target comes last, because the request is repeated while it is active.
+  for (const model::LogicalVolume& lv : group.logical_volumes)
+    if (lv.origin == target.name && lv.is_active())
+      plan.commands.push_back(deactivate_command(fmt::format("{}/{}", group.name, lv.name)));
+  plan.commands.push_back(deactivate_command(fmt::format("{}/{}", group.name, target.name)));
+  return plan;
+}
+
 bool concerns_seal(const TagsRequest& request) {
   const auto is_seal = [](const std::string& tag) {
     return model::private_key(tag) == model::kSealedKey;
@@ -145,6 +178,7 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
   RETURN_IF_ERROR(check_request(request));
   RETURN_IF_ERROR(check_expected(lv, request));
   if (!request.rename.empty()) return plan_rename(group, lv, request);
+  if (request.deactivate) return plan_deactivation(group, lv);
   std::vector<std::string> removed;
   std::vector<std::string> after;
   for (const std::string& tag : lv.tags) {
@@ -162,9 +196,11 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
   Plan plan;
   plan.intent.volume = lv.name;
   plan.single_commit = true;
+  const std::string path = fmt::format("{}/{}", group.name, lv.name);
+  if (!lv.is_active() && resumes_target(lv, request))
+    plan.commands.push_back(activate_command(path, lv).flag("-K"));
   if (added.empty() && removed.empty()) {
-    if (has_outdated_seal(lv, request))
-      plan.commands.push_back(refresh_command(fmt::format("{}/{}", group.name, lv.name), lv));
+    if (has_outdated_seal(lv, request)) plan.commands.push_back(refresh_command(path, lv));
     return plan;
   }
   // After a commit without a disk, that disk needs `lvmctl disk reattach`. Only the rescue of a
@@ -172,6 +208,7 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
   if (!concerns_seal(request) || lv.disk_access >= model::DiskAccess::kStale)
     RETURN_IF_ERROR(model::check_complete(group));
   lvm::LvmCommand command = tags_command(group.name, lv.name, added, removed);
+  add_activation_skip(command, lv, after);
   RETURN_IF_ERROR(command.line());
   plan.commands.push_back(std::move(command));
   RETURN_IF_ERROR(add_seal(plan, group, lv, after));

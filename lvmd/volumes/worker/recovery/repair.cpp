@@ -79,6 +79,13 @@ std::string listed(const std::vector<std::string>& names) {
                      names.size() - kMostNames);
 }
 
+// The old and the unfinished copy of a move are inactive on purpose [P-MOVE-6, P-MOVE-10].
+bool is_hidden_by_move(const model::LogicalVolume& lv) {
+  if (model::find_value(lv.tags, model::kRetiredKey)) return true;
+  return lv.skips_activation() &&
+         (model::restore_begun(lv.tags) || model::find_value(lv.tags, model::kRoundKey));
+}
+
 }  // namespace
 
 std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& path,
@@ -86,15 +93,14 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
   const auto creation = model::creation_of(lv.tags);
   const bool is_pool = lv.role == model::LvRole::kThinPool;
   std::vector<Finding> findings;
-  // A volume that TopoLVM created. A final "k" in lv_attr is the activation skip flag.
+  // A volume that TopoLVM created.
   if (activate && !creation && model::is_managed(lv) && lv.is_visible() &&
-      !model::has_reserved_name(lv) && !lv.is_active() && !lv.attr.ends_with('k'))
+      !model::has_reserved_name(lv) && !lv.is_active() && !lv.skips_activation())
     findings.push_back({.what = "is not active", .repair = activate_command(path, lv)});
   if (!is_pool && !has_lvmd_tags(lv)) return findings;
   if (lv.is_active() && lv.device->suspended)
     findings.push_back({.what = "is suspended", .repair = refresh_command(path, lv)});
-  // The old copy of a move is inactive on purpose [P-MOVE-6].
-  if (is_pool || !creation || model::find_value(lv.tags, model::kRetiredKey)) return findings;
+  if (is_pool || !creation || is_hidden_by_move(lv)) return findings;
   if (!lv.is_active() && activate)
     findings.push_back({.what = "is not active", .repair = activate_command(path, lv)});
   if (!lv.is_active() && !activate)

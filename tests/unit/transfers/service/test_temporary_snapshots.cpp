@@ -70,3 +70,28 @@ TEST_CASE("the snapshot of a target stays until the target is complete [P-MOVE-1
   origin.tags = {model::restore_completed_tag("m1")};
   CHECK(is_removed());
 }
+
+TEST_CASE("an unfinished copy needs its active source [P-MOVE-10]", "[transfers]") {
+  namespace sample = lvmd::volumes::worker::test;
+  namespace model = lvmd::model;
+  auto source = sample::volume("data", model::LvRole::kThin, 4);
+  source.device.emplace();
+  auto copy = sample::volume("m1", model::LvRole::kThin, 4);
+  copy.device.emplace();
+  copy.tags = {model::restore_begun_tag("m1"), "lvmd.v1:copyof=" + source.id,
+               "lvmd.v1:copyofname=data"};
+  const auto stands_in = [&] {
+    return lvmd::transfers::stands_in_for_source(
+        copy, {std::make_shared<model::VolumeGroup>(sample::with(sample::sample_group(), source))});
+  };
+  CHECK_FALSE(stands_in());
+  SECTION("an inactive source") { source.device.reset(); }
+  SECTION("another volume of its name") { source.id += "2"; }
+  CHECK(stands_in());
+  for (const std::string& tag :
+       {model::owner_tag("cluster"), model::private_tag("accepted", "unknown")}) {
+    copy.tags.push_back(tag);
+    CHECK_FALSE(stands_in());
+    copy.tags.pop_back();
+  }
+}
