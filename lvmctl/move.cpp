@@ -39,7 +39,8 @@ Status check_single(const std::vector<Volume>& copies, const std::string& name) 
   if (copies.size() == 1) return {};
   std::string list;
   for (const Volume& copy : copies)
-    list += fmt::format("; {} removes that of {} in class {}", removal_of(copy.name()),
+    list += fmt::format("; {} removes the {} one of {} in class {}", removal_of(copy.name()),
+                        copy.status.restore().empty() ? "usable" : "unfinished",
                         format_size(copy.status.size_bytes()), copy.status.device_class());
   return fail(
       Code::kFailedPrecondition,
@@ -166,9 +167,8 @@ class LocalMove {
     const v1::MoveState& copy = *observed_.copy;
     if (!source || !(source->readable() || source->retired())) return {};
     if (copy.complete() || copy.accepted()) return {};
-    v1::Checkpoint at = copy.checkpoint();
-    if (!source->retired()) at = with_full_check(at, name_, source->size_bytes());
-    return client_of(*copy_).save(at, client::plan_offer(*source, name_, {}));
+    return client_of(*copy_).save(with_full_check(copy.checkpoint(), source->size_bytes()),
+                                  client::plan_offer(*source, name_, {}));
   }
 
   // An expansion ends the running round.
@@ -309,9 +309,11 @@ class LocalMove {
                                 copy_ ? fmt::format(" Its copy {} stays.", id_) : ""));
     const auto accept =
         fmt::format(", and `lvmctl move {} --complete --force` makes it usable", id_);
+    const std::string loss =
+        source_ ? fmt::format("volume {0} cannot be read (`lvmctl describe {0}` says why)", volume)
+                : fmt::format("a volume {} is lost", name_);
     if (step == LocalStep::kRefuseNoSource)
-      return fail(Code::kNotFound,
-                  "a volume {} is lost, so its unfinished copy of {} stays: {} removes it{}", name_,
+      return fail(Code::kNotFound, "{}, so its unfinished copy of {} stays: {} removes it{}", loss,
                   format_size(copy_->status.size_bytes()), removal_of(id_),
                   observed_.copy->data_time().empty() ? "" : accept);
     if (step == LocalStep::kRefuseTooLate)
@@ -324,7 +326,7 @@ class LocalMove {
           Code::kFailedPrecondition,
           "the copy {1} has been usable, and may have writes that volume {0} lacks. To keep "
           "the copy, run {4} and then `lvmctl move {2} --class {3}`. To keep "
-          "both, run `lvmctl move {0} --cancel --force`",
+          "both, unmount the copy and run `lvmctl move {0} --cancel --force`",
           volume, id_, name_, copy_->status.device_class(), removal_of(volume));
     return fail(Code::kFailedPrecondition,
                 "the other copy of volume {0} may be in use and newer: only if it is lost, run "

@@ -72,16 +72,9 @@ LocalPlan plan_local_move(MoveCommand command, const LocalMoveObserved& observed
   return {LocalStep::kRound};
 }
 
-v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, const std::string& name,
-                               std::uint64_t size_bytes) {
+v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, std::uint64_t size_bytes) {
+  if (checkpoint.filled()) return checkpoint;
   // The checks follow the data, at the positions from the size on.
-  if (checkpoint.filled()) {
-    checkpoint.set_filled(false);
-    checkpoint.clear_base();
-    checkpoint.set_partial(name);
-    checkpoint.set_partial_time(checkpoint.time());
-    checkpoint.set_position(size_bytes);
-  }
   checkpoint.set_position(std::min(checkpoint.position(), size_bytes));
   checkpoint.set_rounds(std::min(checkpoint.rounds(), 1U));
   return checkpoint;

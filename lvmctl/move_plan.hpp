@@ -51,10 +51,9 @@ struct LocalPlan {
 // Returns the next step. The function is pure. At least one of the two volumes must exist.
 [[nodiscard]] LocalPlan plan_local_move(MoveCommand command, const LocalMoveObserved& observed);
 
-// Returns the checkpoint from which the next round compares the whole copy with the source `name`.
-// The copy has a device between two commands, so something else may have written to it.
-[[nodiscard]] v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, const std::string& name,
-                                             std::uint64_t size_bytes);
+// Returns the checkpoint from which the next round compares the whole copy with its source, because
+// something else may have written to it between two commands. A filled copy has no next round.
+[[nodiscard]] v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, std::uint64_t size_bytes);
 
 // Returns the id of a move, which is also the name of its copy. It follows from the UUID of the
 // source, so that a repeated command finds the copy, and no other volume does.

@@ -72,6 +72,19 @@ TEST_CASE("the switch waits for the limits, and for a source that is not lost [C
   CHECK(plan_of(seen).record.phase == MovePhase::kCopying);
 }
 
+TEST_CASE("a source is not retired for a target whose Node is gone [C-MOVE-3]") {
+  Observation seen = with_filled_target();
+  seen.claims[0].record.phase = MovePhase::kSwitching;
+  REQUIRE(plan_of(seen).move_to.value().action == MoveAction::kRetire);
+  seen.claims[0].has_target_node = false;
+  CHECK(plan_of(seen).record.phase == MovePhase::kCancelling);
+}
+
+TEST_CASE("a repeated lvmctl move keeps a filled copy acceptable [P-MOVE-8]") {
+  const v1::Checkpoint at = to_proto({.has_rounds = true, .is_filled = true, .base = kSourceImage});
+  CHECK(ctl::with_full_check(at, 8).SerializeAsString() == at.SerializeAsString());
+}
+
 TEST_CASE("no source is linked before all targets have their volumes [C-MOVE-2]") {
   Observation seen = before(Write::kDirectSource);
   ClaimObserved& other = seen.claims.emplace_back(seen.claims[0]);
@@ -247,11 +260,8 @@ TEST_CASE("a repeated lvmctl move compares the whole copy again [P-MOVE-5]") {
     at.set_partial(kSourceName);
     at.set_position(kSize + 1);
   }
-  SECTION("after the last round") {
-    at = to_proto({.has_rounds = true, .is_filled = true, .base = kSourceImage});
-  }
   v1::RoundRequest request;
-  *request.mutable_checkpoint() = ctl::with_full_check(at, kSourceName, kSize);
+  *request.mutable_checkpoint() = ctl::with_full_check(at, kSize);
   const v1::RoundOffer offer = client::plan_offer(source, kSourceName, request);
   CHECK(offer.stream().check() == v1::Stream::CHECK_ALL);
   CHECK(offer.stream().position() <= kSize);

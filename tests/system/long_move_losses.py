@@ -163,6 +163,27 @@ def test_the_host_does_not_find_an_unfinished_copy(host: DiskHost, target: str) 
     assert host.shell(f"lvs --noheadings --binary -o skip_activation -S lv_name={name}") == "0"
 
 
+def test_recovery_activates_a_hidden_copy(host: DiskHost) -> None:
+    """[P-MOVE-10] The power fails during the snapshot of the copy, and its acceptance is killed."""
+    expected = raw(host, "hidden", 4)
+    copy = in_sync(host, "hidden", "far")
+    host.shell("sync; printf 'worker.ran\\n%s\\n' $(cat /run/lvmd/vg.lock) >/run/lvmd.failpoint; "
+               "chmod 644 /run/lvmd.failpoint")
+    start(host, "hidden --class far")
+    host.until("grep -lx worker.ran /proc/[0-9]*/task/*/comm 2>/dev/null | grep .")
+    host.shell("sync")
+    reboot(host)
+    recovered = "test -z \"$(find /var/lib/lvmd/intents -type f ! -name '.*')\""
+    host.until(recovered)
+
+    host.until("lvremove -qfy vg/hidden")
+    host.until(f"! lvmctl describe hidden && ! test -e /dev/far/{copy} && {recovered}")
+    host.kill_at("worker.ran", f"timeout 20 lvmctl move {copy} --complete --force")
+    host.until(f"lvmctl move {copy} --complete --force")
+    host.ctl("move hidden --class far")
+    assert digest(host, "/dev/far/hidden", 4) == expected
+
+
 def test_an_accepted_copy_outlives_the_return_of_its_source(host: DiskHost) -> None:
     """[P-MOVE-8, P-MOVE-9] The last case, because it pulls a disk."""
     source = raw(host, "back", 4, "far")

@@ -251,10 +251,18 @@ lvm::LvmCommand tags_command(const std::string& group, const std::string& name,
   return command;
 }
 
-lvm::LvmCommand activate_command(const std::string& path, const model::LogicalVolume& lv) {
+lvm::LvmCommand activate_command(const std::string& path, const model::LogicalVolume& lv,
+                                 bool ignores_skip) {
   lvm::LvmCommand command{"lvchange"};
   if (model::needs_partial_activation(lv)) command.in_partial_mode();
-  return command.flag("-y").option("-a", "y").operand(path);
+  command.flag("-y").option("-a", "y").operand(path);
+  if (ignores_skip || is_hidden_copy(lv)) command.flag("-K");
+  return command;
+}
+
+bool is_hidden_copy(const model::LogicalVolume& lv) {
+  return lv.skips_activation() &&
+         (model::restore_begun(lv.tags) || model::find_value(lv.tags, model::kRoundKey));
 }
 
 lvm::LvmCommand deactivate_command(const std::string& path) {
@@ -305,7 +313,7 @@ std::vector<lvm::LvmCommand> make_writable_commands(const std::string& group,
   if (!lv.writable)
     commands.push_back(lvm::LvmCommand{"lvchange"}.flag("-y").option("-p", "rw").operand(path));
   if (!lv.is_active()) {
-    commands.push_back(activate_command(path, lv).flag("-K"));
+    commands.push_back(activate_command(path, lv, /*ignores_skip=*/true));
     if (!udev_sync) commands.back().without_udev_sync();
   } else if (lv.device->suspended || lv.device->read_only) {
     commands.push_back(refresh_command(path, lv));

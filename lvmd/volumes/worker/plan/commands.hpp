@@ -87,8 +87,13 @@ inline constexpr std::uint64_t kThickChunkBytes = 32U << 10U;
                                            std::span<const std::string> add,
                                            std::span<const std::string> remove);
 
+// True for an unfinished copy, or a snapshot of one, that has the activation skip flag [P-MOVE-10].
+[[nodiscard]] bool is_hidden_copy(const model::LogicalVolume& lv);
+// LVM silently does nothing for a volume with that flag, unless it is such a copy or
+// `ignores_skip`.
 [[nodiscard]] lvm::LvmCommand activate_command(const std::string& path,
-                                               const model::LogicalVolume& lv);
+                                               const model::LogicalVolume& lv,
+                                               bool ignores_skip = false);
 [[nodiscard]] lvm::LvmCommand deactivate_command(const std::string& path);
 
 // Reloads the volume's device-mapper table from the metadata and resumes I/O.

@@ -114,7 +114,7 @@ Status add_seal(Plan& plan, const model::VolumeGroup& group, const model::Logica
     // The activation comes first, so that the same request completes the change after a kill.
     plan.commands.insert(
         plan.commands.begin(),
-        activate_command(fmt::format("{}/{}", group.name, lv.name), lv).flag("-K"));
+        activate_command(fmt::format("{}/{}", group.name, lv.name), lv, /*ignores_skip=*/true));
   }
   plan.only_if_unused = is_sealed;
   return {};
@@ -198,7 +198,7 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
   plan.single_commit = true;
   const std::string path = fmt::format("{}/{}", group.name, lv.name);
   if (!lv.is_active() && resumes_target(lv, request))
-    plan.commands.push_back(activate_command(path, lv).flag("-K"));
+    plan.commands.push_back(activate_command(path, lv));
   if (added.empty() && removed.empty()) {
     if (has_outdated_seal(lv, request)) plan.commands.push_back(refresh_command(path, lv));
     return plan;

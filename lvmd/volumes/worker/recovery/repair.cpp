@@ -79,13 +79,6 @@ std::string listed(const std::vector<std::string>& names) {
                      names.size() - kMostNames);
 }
 
-// The old and the unfinished copy of a move are inactive on purpose [P-MOVE-6, P-MOVE-10].
-bool is_hidden_by_move(const model::LogicalVolume& lv) {
-  if (model::find_value(lv.tags, model::kRetiredKey)) return true;
-  return lv.skips_activation() &&
-         (model::restore_begun(lv.tags) || model::find_value(lv.tags, model::kRoundKey));
-}
-
 }  // namespace
 
 std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& path,
@@ -100,7 +93,9 @@ std::vector<Finding> inspect(const model::LogicalVolume& lv, const std::string& 
   if (!is_pool && !has_lvmd_tags(lv)) return findings;
   if (lv.is_active() && lv.device->suspended)
     findings.push_back({.what = "is suspended", .repair = refresh_command(path, lv)});
-  if (is_pool || !creation || is_hidden_by_move(lv)) return findings;
+  // The old and the unfinished copy of a move are inactive on purpose [P-MOVE-6, P-MOVE-10].
+  if (is_pool || !creation || model::find_value(lv.tags, model::kRetiredKey) || is_hidden_copy(lv))
+    return findings;
   if (!lv.is_active() && activate)
     findings.push_back({.what = "is not active", .repair = activate_command(path, lv)});
   if (!lv.is_active() && !activate)
