@@ -53,6 +53,7 @@ nav:
           - guides/growing-pools.md
           - guides/mkfs-options.md
           - guides/schedule-backups.md
+          - guides/restore-namespace.md
           - guides/revert.md
           - guides/move.md
   - Operations:

@@ -12,6 +12,7 @@
 #include "lib/base/reason.hpp"
 #include "lib/base/this_process.hpp"
 #include "lib/base/timestamp.hpp"
+#include "lvmctl/catalog.hpp"
 #include "lvmctl/repository.hpp"
 #include "lvmctl/terminal.hpp"
 #include "lvmctl/volumes.hpp"
@@ -56,6 +57,12 @@ std::map<std::pair<std::string, std::string>, std::vector<v1::Backup>> scheduled
 }
 
 std::string mode_name(v1::Mode mode) { return mode == v1::MODE_BLOCKS ? "blocks" : "files"; }
+
+std::string time_of(const v1::Backup& backup) {
+  std::string time = backup.time().substr(0, std::string_view{"2006-01-02T15:04:05"}.size());
+  std::ranges::replace(time, 'T', ' ');
+  return time;
+}
 
 Json backup_json(const v1::Backup& backup) {
   return {{"id", backup.id()},
@@ -211,11 +218,9 @@ Status list_backups(const Options& options) {
   for (const v1::Backup& backup : backups) {
     listed.push_back(backup_json(backup));
     ids += backup.id() + "\n";
-    std::string time = backup.time().substr(0, std::string_view{"2006-01-02T15:04:05"}.size());
-    std::ranges::replace(time, 'T', ' ');
-    rows.push_back({backup.id(), time, format_size(usable_bytes(backup)), mode_name(backup.mode()),
-                    listed.back()["content"].get<std::string>(), backup.schedule(),
-                    backup.snapshot_id()});
+    rows.push_back({backup.id(), time_of(backup), format_size(usable_bytes(backup)),
+                    mode_name(backup.mode()), listed.back()["content"].get<std::string>(),
+                    backup.schedule(), backup.snapshot_id()});
   }
   if (options.format != Format::kWide)
     for (Row& row : rows) row.resize(row.size() - 2);
@@ -224,6 +229,33 @@ Status list_backups(const Options& options) {
   else
     print(options.format == Format::kName ? printable(ids) : table(std::move(rows)));
   return {};
+}
+
+Status list_catalog(const Options& options) {
+  ASSIGN_OR_RETURN(const auto catalog, read_catalog(options));
+  std::vector<Row> rows{{"CLAIM", "ID", "TIME (UTC)", "SIZE", "CLASS", "LABELS", "REPOSITORY"}};
+  Json listed = Json::array();
+  std::string names;
+  for (const CatalogClaim& claim : catalog.claims) {
+    Json backups = Json::array();
+    for (const auto& [path, backup] : claim.backups) {
+      backups.emplace_back(backup_json(backup))["repository"] = path;
+      rows.push_back({claim.name, backup.id(), time_of(backup), format_size(usable_bytes(backup)),
+                      claim.entry.storage_class, claim.entry.labels, path});
+    }
+    listed.push_back({{"claim", claim.name},
+                      {"storageClass", claim.entry.storage_class},
+                      {"labels", claim.entry.labels},
+                      {"backups", std::move(backups)}});
+    names += claim.name + "\n";
+  }
+  if (options.format != Format::kWide)
+    for (Row& row : rows) row.resize(row.size() - 2);
+  if (is_structured(options.format))
+    print(serialize(listed, options.format));
+  else
+    print(options.format == Format::kName ? names : table(std::move(rows)));
+  return report_omissions(catalog.omissions);
 }
 
 Status check_backups(const Options& options) {

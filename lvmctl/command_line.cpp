@@ -331,15 +331,33 @@ void CommandLine::add_export_commands(CLI::App& backup) {
   app.add_option("--secret", exports.secret, "the passphrase's NAMESPACE/NAME, if not recorded");
   app.add_option("--options", exports.mount_options, "mount options, for volumes that record none");
 
-  CLI::App& backups = command(backup, "export", "print the Kubernetes objects of a claim's backups",
-                              &export_backups);
+  app.add_option("--node", exports.node, "the name of the Node; default: that of lvmd.yaml");
+
+  CLI::App& catalog =
+      command(backup, "catalog", "list the claims that have backups in a storage", &list_catalog);
+  CLI::App& backups =
+      command(backup, "export", "print the Kubernetes objects of the backups in a storage",
+              &export_backups);
   backups.add_option("BACKUP", options_.backup_id, "an id; default: all backups");
   backups.add_option("--storage", exports.storage, "the SnapshotBackupStorage")->required();
-  backups.add_option("--claim", exports.claim, "the claim, as NAMESPACE/NAME")->required();
-  backups.add_flag("--objects-only", exports.objects_only, "print only the LogicalVolumes");
-  add_repository(backups);
-  for (CLI::App* const one : {&app, &backups})
-    one->add_option("--node", exports.node, "the name of the Node; default: that of lvmd.yaml");
+  backups.add_flag("--claims", exports.claims,
+                   "also print namespaces, and claims that restore the newest backups");
+  backups.add_flag("--objects-only", exports.objects_only, "print only the LogicalVolumes")
+      ->excludes("--claims");
+  backups
+      .add_option("--storage-class", exports.storage_class,
+                  "of the claims; default: the former one")
+      ->needs("--claims");
+  backups.add_option("--node", exports.node, "the Node that looks the backups up; default: any");
+  one_of(backups.add_option("--driver-name", exports.driver,
+                            "default: that of lvmd.yaml, or topolvm.io"),
+         {"topolvm.io", "topolvm.cybozu.com"});
+  for (CLI::App* const one : {&catalog, &backups}) {
+    one->add_option("--claim", exports.claim, "only this claim, as NAMESPACE/NAME");
+    one->add_option("-n,--namespace", exports.namespace_name, "only the claims of this namespace")
+        ->excludes("--claim");
+    add_repository(*one);
+  }
 }
 
 Status CommandLine::run(int argc, const char* const* argv) {

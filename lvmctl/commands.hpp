@@ -42,11 +42,13 @@ struct ExportOptions {
   bool objects_only = false;
   std::string node;
   std::string claim;
+  std::string namespace_name;
   std::string storage_class;
   std::string volume_mode;
   std::string secret;
   std::string mount_options;
   std::string storage;
+  std::string driver;
 };
 
 struct MoveOptions {
@@ -140,6 +142,7 @@ struct Options {
 [[nodiscard]] Status check_backups(const Options& options);
 [[nodiscard]] Status delete_backup(const Options& options);
 [[nodiscard]] Status prune_backups(const Options& options);
+[[nodiscard]] Status list_catalog(const Options& options);
 
 [[nodiscard]] Status export_volumes(const Options& options);
 [[nodiscard]] Status export_backups(const Options& options);

@@ -150,9 +150,7 @@ std::string check_group(Report& report) {
 }
 
 std::string check_restic(Report& report, const HostConfig& config) {
-  std::string program = config.restic;
-  if (program.empty())
-    program = exists(LVMD_LIBEXECDIR "/restic") ? LVMD_LIBEXECDIR "/restic" : "/usr/bin/restic";
+  const std::string program = restic_program(config);
   const std::string version = version_in(query({program, "version"}).value_or(""));
   if (version.empty() || ::strverscmp(version.c_str(), "0.17") < 0)
     report.warn(fmt::format("backups need restic 0.17 or newer, but {} {}", program,

@@ -11,7 +11,9 @@
 #include "lib/api/names.hpp"
 #include "lib/api/persistent_volume_record.hpp"
 #include "lib/base/attributes.hpp"
+#include "lib/base/split.hpp"
 #include "lib/base/this_process.hpp"
+#include "lvmctl/catalog.hpp"
 #include "lvmctl/host.hpp"
 #include "lvmctl/repository.hpp"
 #include "lvmctl/terminal.hpp"
@@ -22,10 +24,12 @@ namespace {
 
 // An imported snapshot does not need the object of its source.
 constexpr const char* kUnknownSource = "unknown-source";
+// csi-controller gives the backup of a node that does not exist to another one [C-NODE-5].
+constexpr const char* kAnyNode = "any-node";
 
 // The driver and the node that the objects name.
-Result<HostConfig::Csi> export_target(const Options& options) {
-  ASSIGN_OR_RETURN(const auto config, read_config(options.config_path));
+Result<HostConfig::Csi> export_target(const Options& options,
+                                      const std::optional<HostConfig>& config) {
   HostConfig::Csi csi = config && config->csi ? *config->csi : HostConfig::Csi{};
   if (!options.exports.node.empty()) csi.node_name = options.exports.node;
   if (csi.node_name.empty())
@@ -86,6 +90,8 @@ Json object_manifest(const HostConfig::Csi& csi, const Exported& volume) {
   const Group group = parse_group(csi.driver_name).value_or(Group::kTopolvm);
   Json annotations{{kProtectedAnnotation, "true"}};
   set_unless_empty(annotations, kContentAnnotation, volume.record.content);
+  set_unless_empty(annotations, kPersistentVolumeAnnotation,
+                   to_string(PersistentVolumeRecord{.labels = volume.record.labels}));
   Json spec{{"name", volume.record.name},
             {"nodeName", csi.node_name},
             {"size", quantity_of(status.size_bytes())}};
@@ -141,12 +147,16 @@ Json persistent_volume_manifest(const HostConfig::Csi& csi, const Exported& volu
                   std::move(spec));
 }
 
-Json claim_manifest(const Exported& volume) {
-  Json spec = binding_spec(volume.record);
-  spec["volumeName"] = volume.record.name;
-  spec["resources"]["requests"]["storage"] = quantity_of(volume.status.size_bytes());
-  return manifest("v1", "PersistentVolumeClaim", namespaced(volume.status.claim()),
-                  std::move(spec));
+// The labels are those of the claim's last backup, by which its schedule selects it.
+Json claim_manifest(const std::string& name, const PersistentVolumeRecord& record,
+                    std::uint64_t size) {
+  Json spec = binding_spec(record);
+  spec["resources"]["requests"]["storage"] = quantity_of(size);
+  Json metadata = namespaced(name);
+  for (const std::string& label : split(record.labels, ','))
+    if (const std::size_t equals = label.find('='); equals != std::string::npos)
+      metadata["labels"][label.substr(0, equals)] = label.substr(equals + 1);
+  return manifest("v1", "PersistentVolumeClaim", std::move(metadata), std::move(spec));
 }
 
 // The options supply what the tags lack. Only --claim replaces a tag.
@@ -260,8 +270,9 @@ std::string volume_snapshot_name(const std::string& claim, const v1::Backup& bac
   return fmt::format("{}-{}-{}", prefix, time, backup.id().substr(0, backup.id().find('-')));
 }
 
-void add_backup_manifests(Json& items, const HostConfig::Csi& csi, const BackupReference& reference,
-                          const v1::Backup& backup, bool objects_only) {
+void add_backup_manifests(Json& items, const HostConfig::Csi& csi, const std::string& claim,
+                          const BackupReference& reference, const v1::Backup& backup,
+                          bool objects_only) {
   v1::VolumeStatus status;
   status.set_name(backup.id());
   status.set_size_bytes(usable_bytes(backup));
@@ -270,15 +281,18 @@ void add_backup_manifests(Json& items, const HostConfig::Csi& csi, const BackupR
   status.set_raw_block(backup.block_volume());
   status.set_read_only(true);
   const Exported snapshot = with_options(status, {});
-  Json& annotations = items.emplace_back(object_manifest(csi, snapshot))["metadata"]["annotations"];
+  Json& metadata = items.emplace_back(object_manifest(csi, snapshot))["metadata"];
+  // Only then does csi-controller drop the object if the backup still has one [C-NODE-5].
+  metadata.erase("finalizers");
+  Json& annotations = metadata["annotations"];
   annotations[kSnapshotModeAnnotation] = kOnlineMode;
   annotations[kBackupAnnotation] = to_string(reference);
   if (objects_only) return;
 
   const std::string version = "snapshot.storage.k8s.io/v1";
   const std::string content = "snapcontent-" + backup.id();
-  Json name = namespaced(reference.claim);
-  name["name"] = volume_snapshot_name(reference.claim, backup);
+  Json name = namespaced(claim);
+  name["name"] = volume_snapshot_name(claim, backup);
   Json spec{{"driver", csi.driver_name},
             {"deletionPolicy", "Retain"},
             {"source", {{"snapshotHandle", backup.id()}}},
@@ -290,6 +304,25 @@ void add_backup_manifests(Json& items, const HostConfig::Csi& csi, const BackupR
                            {{"source", {{"volumeSnapshotContentName", content}}}}));
 }
 
+Json restored_claim_manifest(const CatalogClaim& claim, const ExportOptions& options) {
+  const v1::Backup& backup = claim.backups.back().backup;
+  PersistentVolumeRecord record = claim.entry;
+  if (backup.block_volume()) record.content = kBlockContent;
+  if (record.access_modes.empty()) record.access_modes = "ReadWriteOnce";
+  if (!options.storage_class.empty()) record.storage_class = options.storage_class;
+  Json object = claim_manifest(claim.name, record, usable_bytes(backup));
+  object["spec"]["dataSource"] = {{"apiGroup", "snapshot.storage.k8s.io"},
+                                  {"kind", "VolumeSnapshot"},
+                                  {"name", volume_snapshot_name(claim.name, backup)}};
+  if (record.storage_class.empty()) object["spec"].erase("storageClassName");
+  if (claim.entry.claim.empty())
+    note(fmt::format(
+        "warning: the index has neither the class nor the labels of claim {}: add them, "
+        "or no schedule backs it up",
+        claim.name));
+  return object;
+}
+
 }  // namespace
 
 Status export_volumes(const Options& options) {
@@ -299,7 +332,8 @@ Status export_volumes(const Options& options) {
   if (!wanted.storage_class.empty() && !is_object_name(wanted.storage_class))
     return fail(Code::kInvalidArgument, "--storage-class \"{}\" is not a valid name",
                 wanted.storage_class);
-  ASSIGN_OR_RETURN(const auto csi, export_target(options));
+  ASSIGN_OR_RETURN(const auto config, read_config(options.config_path));
+  ASSIGN_OR_RETURN(const auto csi, export_target(options, config));
   ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kRead));
   ASSIGN_OR_RETURN(const auto node, daemon.status(/*with_volumes=*/true));
   ASSIGN_OR_RETURN(const auto volumes, select_for_export(node, wanted));
@@ -322,44 +356,47 @@ Status export_volumes(const Options& options) {
     }
     items.push_back(object_manifest(csi, volume));
     if (binds) items.push_back(persistent_volume_manifest(csi, volume));
-    if (binds && wanted.claims) items.push_back(claim_manifest(volume));
+    if (!binds || !wanted.claims) continue;
+    items.push_back(
+        claim_manifest(volume.status.claim(), volume.record, volume.status.size_bytes()));
+    items.back()["spec"]["volumeName"] = volume.record.name;
   }
   print_manifests(options, std::move(items));
-  for (const std::string& omission : omissions) note("skipped " + omission);
-  if (omissions.empty()) return {};
-  return fail(Code::kFailedPrecondition, "the output is valid, but it is not complete");
+  return report_omissions(omissions);
 }
 
 Status export_backups(const Options& options) {
-  ASSIGN_OR_RETURN(const auto csi, export_target(options));
-  const std::string& given = options.exports.storage;
+  const ExportOptions& wanted = options.exports;
+  ASSIGN_OR_RETURN(auto csi,
+                   export_target(options, read_config(options.config_path).value_or(std::nullopt)));
+  // Only this host can read a repository in one of its directories.
+  if (wanted.node.empty() && !options.repository.location.starts_with('/'))
+    csi.node_name = kAnyNode;
+  if (!wanted.driver.empty()) csi.driver_name = wanted.driver;
+  const std::string& given = wanted.storage;
   const std::string storage = given.contains('/') ? given : "lvmd-snapshots/" + given;
   if (!is_claim(storage))
     return fail(Code::kInvalidArgument, "--storage \"{}\" is neither NAME nor NAMESPACE/NAME",
                 given);
   const std::size_t slash = storage.find('/');
-  const BackupReference reference{
-      .storage = {.namespace_name = storage.substr(0, slash), .name = storage.substr(slash + 1)},
-      .claim = options.exports.claim};
-  RepositoryOptions access = options.repository;
-  while (access.location.ends_with('/')) access.location.pop_back();
-  if (!access.location.empty() && !access.location.ends_with("/" + reference.claim))
-    access.location += "/" + reference.claim;
-
-  ASSIGN_OR_RETURN(auto daemon, connect(options, Daemon::Access::kWrite));
-  ASSIGN_OR_RETURN(auto repository, Repository::open(daemon, access));
-  ASSIGN_OR_RETURN(const auto backups, repository.select(options.backup_id));
+  const LocationName location{.namespace_name = storage.substr(0, slash),
+                              .name = storage.substr(slash + 1)};
+  ASSIGN_OR_RETURN(const auto catalog, read_catalog(options));
   Json items = Json::array();
-  std::set<std::string> ids;
-  for (const v1::Backup& backup : backups) {
-    if (!is_uuid(backup.id()))
-      note(fmt::format("skipped backup {}: no cluster made it, so use `lvmctl restore`",
-                       backup.id()));
-    else if (ids.insert(backup.id()).second)
-      add_backup_manifests(items, csi, reference, backup, options.exports.objects_only);
+  std::set<std::string> namespaces;
+  for (const CatalogClaim& claim : catalog.claims) {
+    const std::string name = claim.name.substr(0, claim.name.find('/'));
+    if (wanted.claims && namespaces.insert(name).second)
+      items.push_back(
+          {{"apiVersion", "v1"}, {"kind", "Namespace"}, {"metadata", {{"name", name}}}});
+    // A claim waits for the newest one.
+    for (const auto& [path, backup] : std::views::reverse(claim.backups))
+      add_backup_manifests(items, csi, claim.name, {.storage = location, .path = path}, backup,
+                           wanted.objects_only);
+    if (wanted.claims) items.push_back(restored_claim_manifest(claim, wanted));
   }
   print_manifests(options, std::move(items));
-  return {};
+  return report_omissions(catalog.omissions);
 }
 
 }  // namespace lvmd::ctl

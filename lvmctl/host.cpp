@@ -200,4 +200,9 @@ Kubelet find_kubelet() {
   return kubelet;
 }
 
+std::string restic_program(const HostConfig& config) {
+  if (!config.restic.empty()) return config.restic;
+  return exists(LVMD_LIBEXECDIR "/restic") ? LVMD_LIBEXECDIR "/restic" : "/usr/bin/restic";
+}
+
 }  // namespace lvmd::ctl

@@ -83,4 +83,7 @@ struct Kubelet {
 // Creates the file and its directory durably, and never leaves part of it. Fails if it exists.
 [[nodiscard]] Status create_file(const std::string& path, const std::string& text);
 
+// Returns the path of the restic that lvmd runs with this configuration.
+[[nodiscard]] std::string restic_program(const HostConfig& config);
+
 }  // namespace lvmd::ctl

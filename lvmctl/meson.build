@@ -9,11 +9,12 @@ lvmctl_args = [
 if meson.get_compiler('cpp').get_id() == 'clang'
   lvmctl_args += '-Wno-deprecated-declarations'
 endif
-lvmctl_deps = [client_dep, fs_types_dep, json_dep, libmount_dep, yaml_dep]
+lvmctl_deps = [client_dep, fs_types_dep, json_dep, libmount_dep, restic_dep, yaml_dep]
 lvmctl = static_library(
   'lvmctl',
   'backups.cpp',
   'bundle.cpp',
+  'catalog.cpp',
   'daemon.cpp',
   'disk_extents.cpp',
   'disk_failure.cpp',

@@ -86,7 +86,7 @@ void defer_signals() {
   for (const int signal : {SIGHUP, SIGPIPE}) static_cast<void>(std::signal(signal, SIG_IGN));
 }
 
-Result<Repository> Repository::open(Daemon& daemon, const RepositoryOptions& options) {
+Result<RepositoryAccess> read_access(const RepositoryOptions& options) {
   if (options.location.empty())
     return fail(Code::kInvalidArgument,
                 "no repository is given: pass --repository, such as "
@@ -95,28 +95,28 @@ Result<Repository> Repository::open(Daemon& daemon, const RepositoryOptions& opt
     return fail(Code::kInvalidArgument,
                 "other users can see arguments: put the account into RESTIC_REST_USERNAME and "
                 "RESTIC_REST_PASSWORD, and not into the URL");
-  Repository opened{daemon};
+  RepositoryAccess opened;
   std::string location = options.location;
   while (location.size() > 1 && location.starts_with('/') && location.ends_with('/'))
     location.pop_back();
-  opened.repository_.set_location(location);
+  opened.repository.set_location(location);
   if (!options.ca_file.empty()) {
-    ASSIGN_OR_RETURN(*opened.repository_.mutable_ca_certificates(),
+    ASSIGN_OR_RETURN(*opened.repository.mutable_ca_certificates(),
                      read_option_file("--cacert", options.ca_file));
   }
   for (const std::string& option : options.options) {
     const std::size_t equals = option.find('=');
     if (equals == std::string::npos)
       return fail(Code::kInvalidArgument, "--option \"{}\" has no value: write NAME=VALUE", option);
-    (*opened.repository_.mutable_options())[option.substr(0, equals)] = option.substr(equals + 1);
+    (*opened.repository.mutable_options())[option.substr(0, equals)] = option.substr(equals + 1);
   }
-  v1::Credentials& credentials = opened.credentials_;
+  v1::Credentials& credentials = opened.credentials;
   std::string password = environment("RESTIC_PASSWORD");
   if (!options.password_file.empty()) {
     ASSIGN_OR_RETURN(password, read_option_file("--password-file", options.password_file));
   } else if (password.empty() && ::isatty(STDIN_FILENO) != 0) {
     ASSIGN_OR_RETURN(password, ask_password(fmt::format("Password of {}: ", location)));
-    opened.password_was_typed_ = true;
+    opened.password_was_typed = true;
   }
   credentials.set_password(trimmed(password));
   if (credentials.password().empty())
@@ -136,10 +136,15 @@ Result<Repository> Repository::open(Daemon& daemon, const RepositoryOptions& opt
   return opened;
 }
 
+Result<Repository> Repository::open(Daemon& daemon, const RepositoryOptions& options) {
+  ASSIGN_OR_RETURN(auto access, read_access(options));
+  return Repository{daemon, std::move(access)};
+}
+
 template <typename Method, typename Request>
 Result<v1::Transfer> Repository::run(Method start, Request request, bool shows_progress) {
-  *request.mutable_repository() = repository_;
-  *request.mutable_credentials() = credentials_;
+  *request.mutable_repository() = access_.repository;
+  *request.mutable_credentials() = access_.credentials;
   if (request.id().empty()) request.set_id("lvmctl-" + new_uuid());
   for (bool has_waited = false; interrupted == 0; has_waited = true) {
     auto started = daemon_->call<v1::TransferService>(start, request);
@@ -183,12 +188,12 @@ Result<v1::Transfer> Repository::wait(v1::Transfer transfer, bool shows_progress
 }
 
 Status Repository::confirm_new_password() {
-  if (!password_was_typed_) return {};
+  if (!access_.password_was_typed) return {};
   const auto backups = list();
   if (backups) return {};
   if (backups.error().code != Code::kNotFound) return std::unexpected(backups.error());
   ASSIGN_OR_RETURN(const auto again, ask_password("The repository is new. Repeat the password: "));
-  if (trimmed(again) == credentials_.password()) return {};
+  if (trimmed(again) == access_.credentials.password()) return {};
   return fail(Code::kInvalidArgument, "the two passwords differ: run the command again");
 }
 

@@ -18,15 +18,23 @@ void defer_signals();
 // Whether such a signal has arrived.
 [[nodiscard]] bool has_deferred_signal();
 
+struct RepositoryAccess {
+  v1::Repository repository;
+  v1::Credentials credentials;
+  bool password_was_typed = false;
+};
+
+// Collects the credentials from files, the environment or the terminal.
+[[nodiscard]] Result<RepositoryAccess> read_access(const RepositoryOptions& options);
+
 // Each method starts a transfer, shows its progress and waits for its end, also across a restart of
 // lvmd. It returns the reason of a failed transfer, and Cancelled after a signal. Not thread-safe.
 class Repository {
  public:
-  // Collects the credentials from files, the environment or the terminal. `daemon` must outlive the
-  // result.
+  // `daemon` must outlive the result.
   [[nodiscard]] static Result<Repository> open(Daemon& daemon, const RepositoryOptions& options);
 
-  [[nodiscard]] const std::string& location() const { return repository_.location(); }
+  [[nodiscard]] const std::string& location() const { return access_.repository.location(); }
 
   // If the password was typed and the repository does not exist yet, asks for it again: nobody
   // could read the backups after a typing error.
@@ -47,16 +55,15 @@ class Repository {
   [[nodiscard]] Result<v1::Transfer> restore(v1::StartRestoreRequest request);
 
  private:
-  explicit Repository(Daemon& daemon) : daemon_(&daemon) {}
+  Repository(Daemon& daemon, RepositoryAccess access)
+      : daemon_(&daemon), access_(std::move(access)) {}
 
   template <typename Method, typename Request>
   [[nodiscard]] Result<v1::Transfer> run(Method start, Request request, bool shows_progress);
   [[nodiscard]] Result<v1::Transfer> wait(v1::Transfer transfer, bool shows_progress);
 
   Daemon* daemon_;
-  v1::Repository repository_;
-  v1::Credentials credentials_;
-  bool password_was_typed_ = false;
+  RepositoryAccess access_;
 };
 
 }  // namespace lvmd::ctl

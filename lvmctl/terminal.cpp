@@ -98,4 +98,10 @@ void ProgressDisplay::update(const std::string& step, std::uint64_t done, std::u
                              : line + "\n");
 }
 
+Status report_omissions(const std::vector<std::string>& omissions) {
+  for (const std::string& omission : omissions) note("skipped " + omission);
+  if (omissions.empty()) return {};
+  return fail(Code::kFailedPrecondition, "the output is valid, but it is not complete");
+}
+
 }  // namespace lvmd::ctl

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/result.hpp"
 
@@ -46,5 +47,8 @@ class ProgressDisplay {
   Clock::time_point step_begin_;
   Clock::time_point last_line_;
 };
+
+// Notes what a command has left out of its output. Returns FailedPrecondition if there is anything.
+[[nodiscard]] Status report_omissions(const std::vector<std::string>& omissions);
 
 }  // namespace lvmd::ctl

@@ -75,7 +75,7 @@ Status run(const Options& options, const sigset_t& signals) {
                      moves.volume_changed(name);
                    }));
   ASSIGN_OR_RETURN(auto stop_reading, kube::StopSignal::open());
-  const BackupAges ages{access, std::move(stop_reading), options.schedules};
+  const BackupAges ages{access, std::move(stop_reading), driver.group(), options.schedules};
   Metrics metrics{&ages, options.runs_moves ? &moves : nullptr};
   CallRunner runner{
       [&metrics](std::string_view method, Code code, std::chrono::nanoseconds duration) {

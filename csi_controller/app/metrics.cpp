@@ -30,13 +30,28 @@ void add_ages(std::vector<prometheus::MetricFamily>& families, const BackupAges&
   prometheus::MetricFamily family =
       gauge("lvmd_csi_controller_backup_age_seconds",
             "Age of the newest complete backup of a scheduled claim, or +Inf if it has none.");
-  for (const auto& [schedule, claims] : ages.newest())
-    for (const auto& [claim, time] : claims) {
+  prometheus::MetricFamily problems =
+      gauge("lvmd_csi_controller_backup_problems",
+            "Number of backups of a claim that are lost, have no object, or are not in the index.");
+  for (const auto& [schedule, claims] : ages.health())
+    for (const auto& [claim, health] : claims) {
+      const std::vector<prometheus::ClientMetric::Label> labels{
+          {.name = "schedule", .value = schedule}, {.name = "claim", .value = claim}};
+      for (const auto& [problem, count] : {std::pair{"lost", health.lost},
+                                           {"unknown", health.unknown},
+                                           {"unindexed", health.is_unindexed ? 1U : 0U}})
+        if (count != 0) {
+          add(problems, count).label = labels;
+          problems.metric.back().label.push_back({.name = "problem", .value = problem});
+        }
+      if (!health.is_scheduled) continue;
       prometheus::ClientMetric& metric = family.metric.emplace_back();
-      metric.label = {{.name = "schedule", .value = schedule}, {.name = "claim", .value = claim}};
-      metric.gauge.value = time ? static_cast<double>(std::time(nullptr) - *time) : HUGE_VAL;
+      metric.label = labels;
+      metric.gauge.value =
+          health.newest ? static_cast<double>(std::time(nullptr) - *health.newest) : HUGE_VAL;
     }
   families.push_back(std::move(family));
+  families.push_back(std::move(problems));
 }
 
 // [C-MOVE-7]

@@ -105,14 +105,33 @@ void PersistentVolumesHandler::begin_list() {
     if (::poll(&stop, 1, kPollMilliseconds) > 0) return;
 }
 
+PersistentVolumesHandler::Use PersistentVolumesHandler::use_of(const PersistentVolumeSpec& volume) {
+  const std::hash<std::string> hash;
+  return {hash(volume.handle), hash(volume.record.name)};
+}
+
 Status PersistentVolumesHandler::put(const json& object) {
-  protector_.observe(parse_volume_spec(object, driver_));
+  const PersistentVolumeSpec volume = parse_volume_spec(object, driver_);
+  if (!volume.handle.empty()) {
+    const std::lock_guard lock{mutex_};
+    uses_.insert(use_of(volume));
+  }
+  protector_.observe(volume);
   return {};
 }
 
 Status PersistentVolumesHandler::erase(const json& object) {
-  protector_.forget(parse_volume_spec(object, driver_));
+  const PersistentVolumeSpec volume = parse_volume_spec(object, driver_);
+  protector_.forget(volume);
+  const std::lock_guard lock{mutex_};
+  uses_.erase(use_of(volume));
   return {};
+}
+
+bool PersistentVolumesHandler::may_be_shared(const std::string& handle) const {
+  const std::size_t hash = std::hash<std::string>{}(handle);
+  const std::lock_guard lock{mutex_};
+  return std::distance(uses_.lower_bound({hash, 0}), uses_.upper_bound({hash, SIZE_MAX})) > 1;
 }
 
 }  // namespace lvmd::controller

@@ -1,6 +1,8 @@
 // Handles the list and watch events for LogicalVolumes, Nodes and PersistentVolumes.
 #pragma once
 
+#include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -63,7 +65,8 @@ class NodesHandler final : public kube::ResourceHandler {
   NodeCache::Nodes listed_;
 };
 
-// Records each PersistentVolume of the driver in its LogicalVolume, and caches none [C-KEEP-2].
+// Records each PersistentVolume of the driver in its LogicalVolume, and caches only hashes
+// [C-KEEP-2].
 class PersistentVolumesHandler final : public kube::ResourceHandler {
  public:
   // The references must outlive the handler, which waits for the store's caches until `stop_fd` is
@@ -80,7 +83,18 @@ class PersistentVolumesHandler final : public kube::ResourceHandler {
   [[nodiscard]] Status put(const nlohmann::json& object) override;
   [[nodiscard]] Status erase(const nlohmann::json& object) override;
 
+  // Returns false if at most one PersistentVolume has the handle. Thread-safe.
+  [[nodiscard]] bool may_be_shared(const std::string& handle) const;
+
  private:
+  // The hashes of a handle and of the name of its PersistentVolume.
+  using Use = std::pair<std::size_t, std::size_t>;
+
+  [[nodiscard]] static Use use_of(const PersistentVolumeSpec& volume);
+
+  mutable std::mutex mutex_;
+  // One that was deleted while the watch was down stays, and only causes a search.
+  std::set<Use> uses_;
   const Driver driver_;
   const ObjectStore& store_;
   Protector& protector_;

@@ -5,6 +5,7 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <ctime>
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -27,6 +28,7 @@ namespace {
 
 // Without this, an older CRD would silently drop spec.encryption [C-ATTR-1].
 constexpr const char* kStrict = "?fieldValidation=Strict";
+constexpr const char* kContentsPath = "/apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents";
 
 class RequestPool {
  public:
@@ -166,6 +168,43 @@ class KubeObjectStore final : public ObjectStore {
     return found;
   }
 
+  Result<std::string> find_other_user(const LogicalVolume& object) override {
+    const std::string& handle = object.volume_id();
+    std::size_t count = 0;
+    std::string user;
+    const auto add_volume = [&](const nlohmann::json& item) {
+      const PersistentVolumeSpec volume = parse_volume_spec(item, driver_);
+      if (volume.handle != handle) return Status{};
+      ++count;
+      if (!volume.is_obsolete()) user = "PersistentVolume " + volume.record.name;
+      return Status{};
+    };
+    const auto add_content = [&](const nlohmann::json& item) {
+      const nlohmann::json& metadata = member(item, "metadata");
+      if (kube::snapshot_handle_of(item) != handle) return Status{};
+      ++count;
+      if (!metadata.contains("deletionTimestamp"))
+        user = "VolumeSnapshotContent " + string_member(metadata, "name");
+      return Status{};
+    };
+    ASSIGN_OR_RETURN(const bool needs_search, may_be_shared(object));
+    if (!needs_search) return "";
+    const std::lock_guard lock{search_mutex_};
+    const Status listed = is_snapshot(object) ? visit_pages(kContentsPath, "", add_content)
+                                              : visit_pages(kPersistentVolumesPath, "", add_volume);
+    if (!listed) return std::unexpected(to_store_error(listed.error()));
+    return count > 1 ? user : "";
+  }
+
+  Result<bool> is_node_dead(const std::string& name) override {
+    return kube::is_dead_node(requests_.send({.path = kube::node_path(name)}), std::time(nullptr));
+  }
+
+  Result<api::PersistentVolumeRecord> read_claim_record(const std::string& claim) override {
+    ASSIGN_OR_RETURN(const auto object, read_claim(claim));
+    return parse_claim_record(object);
+  }
+
   Result<bool> has_selected_node(const std::string& claim) override {
     ASSIGN_OR_RETURN(const auto object, read_claim(claim));
     return kube::map_member(member(object, "metadata"), "annotations")
@@ -274,6 +313,18 @@ class KubeObjectStore final : public ObjectStore {
     return body;
   }
 
+  // A list for each deletion would be slow, and a cluster may lack the kind of contents.
+  Result<bool> may_be_shared(const LogicalVolume& object) {
+    if (!is_snapshot(object))
+      return !persistent_volumes_reflector_.is_synced() ||
+             persistent_volumes_.may_be_shared(object.volume_id());
+    if (!api::is_backed_up(object)) return false;
+    const auto page =
+        kube::body_of(requests_.send({.path = std::string{kContentsPath} + "?limit=1"}));
+    if (!page && page.error().code != Code::kNotFound) return std::unexpected(page.error());
+    return page.has_value();
+  }
+
   Result<LogicalVolume> send_for_object(const HttpRequest& request) {
     ASSIGN_OR_RETURN(const auto body, send(request));
     return kube::parse_object(driver_.group(), body);
@@ -303,14 +354,11 @@ class KubeObjectStore final : public ObjectStore {
   Result<std::string> read_snapshot_handle(const std::string& name) {
     const auto content = kube::content_name(name);
     if (!content) return std::string{};
-    ASSIGN_OR_RETURN(const auto body,
-                     send({.path = "/apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents/" +
-                                   kube::percent_encode(*content)}));
+    ASSIGN_OR_RETURN(
+        const auto body,
+        send({.path = fmt::format("{}/{}", kContentsPath, kube::percent_encode(*content))}));
     ASSIGN_OR_RETURN(const auto record, kube::parse_response(body));
-    const std::string handle = string_member(member(record, "status"), "snapshotHandle");
-    return handle.empty()
-               ? string_member(member(member(record, "spec"), "source"), "snapshotHandle")
-               : handle;
+    return kube::snapshot_handle_of(record);
   }
 
   // Keeps only one page in memory. Returns OutOfRange if the list expires.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
@@ -153,6 +154,25 @@ PersistentVolumeSpec parse_volume_spec(const json& volume, const Driver& driver)
                                                string_member(secret, "name"),
               .attributes_class = string_member(spec, "volumeAttributesClassName"),
               .mount_options = joined(member(spec, "mountOptions"))}};
+}
+
+api::PersistentVolumeRecord parse_claim_record(const json& claim) {
+  const json& metadata = member(claim, "metadata");
+  const json& spec = member(claim, "spec");
+  std::vector<std::string> labels;
+  for (const auto& [key, value] : kube::map_member(metadata, "labels"))
+    labels.push_back(fmt::format("{}={}", key, value));
+  std::ranges::sort(labels, {}, [](const std::string& one) {
+    return std::pair{one.size(), std::string_view{one}};
+  });
+  return {.content =
+              string_member(spec, "volumeMode") == "Block" ? std::string{api::kBlockContent} : "",
+          .access_modes = joined(member(spec, "accessModes")),
+          .storage_class = string_member(spec, "storageClassName"),
+          .attributes_class = string_member(spec, "volumeAttributesClassName"),
+          .claim = string_member(metadata, "namespace") + "/" + string_member(metadata, "name"),
+          .claim_uid = string_member(metadata, "uid"),
+          .labels = joined(labels)};
 }
 
 Result<ObjectOrDeleted> parse_removal(api::Group group, std::string_view text) {

@@ -55,4 +55,7 @@ inline constexpr const char* kPersistentVolumesPath = "/api/v1/persistentvolumes
 // Returns true if a 404 response is about the object, as opposed to a missing CRD or a proxy error.
 [[nodiscard]] bool is_missing_object(std::string_view text);
 
+// Describes a PersistentVolumeClaim for the index of backups.
+[[nodiscard]] api::PersistentVolumeRecord parse_claim_record(const nlohmann::json& claim);
+
 }  // namespace lvmd::controller

@@ -2,42 +2,47 @@
 
 #include <fmt/format.h>
 
+#include "csi_controller/schedule/observation.hpp"
 #include "lib/api/backoff.hpp"
 #include "lib/base/log.hpp"
 
 namespace lvmd::controller {
 
-BackupAges::BackupAges(const kube::KubeOptions& access, kube::StopSignal stop,
+BackupAges::BackupAges(const kube::KubeOptions& access, kube::StopSignal stop, api::Group group,
                        std::vector<Schedule> schedules)
-    : stop_(std::move(stop)), http_(access, stop_.fd()), schedules_(std::move(schedules)) {
+    : stop_(std::move(stop)),
+      http_(access, stop_.fd()),
+      group_(group),
+      schedules_(std::move(schedules)) {
   if (schedules_.empty()) return;
   thread_ = std::jthread{[this](const std::stop_token& token) {
-    for (; !token.stop_requested(); api::pause(token, std::chrono::minutes{1}))
+    constexpr int kPauseFactor = 20;
+    while (!token.stop_requested()) {
+      const auto began = std::chrono::steady_clock::now();
       for (const Schedule& schedule : schedules_) read(schedule);
+      const auto took =
+          std::chrono::ceil<std::chrono::seconds>(std::chrono::steady_clock::now() - began);
+      api::pause(token,
+                 std::max<std::chrono::seconds>(std::chrono::minutes{1}, kPauseFactor * took));
+    }
   }};
 }
 
 void BackupAges::read(const Schedule& schedule) {
-  const auto claims = read_scheduled_claims(http_, schedule);
-  if (!claims) {
-    if (claims.error().code != Code::kCancelled)
-      log::warning(fmt::format("schedule {}: {}", schedule.name, claims.error().message));
+  const auto observed = backups::observe(http_, group_, schedule);
+  if (!observed) {
+    if (observed.error().code != Code::kCancelled)
+      log::warning(fmt::format("schedule {}: {}", schedule.name, observed.error().message));
     return;
   }
-  Newest::mapped_type times;
-  for (const ScheduledClaim& claim : *claims) {
-    if (claim.is_being_deleted) continue;
-    std::optional<std::int64_t>& time = times[claim.key()];
-    for (const ScheduledSnapshot& snapshot : claim.snapshots)
-      if (snapshot.is_ready && !snapshot.is_being_deleted) time = snapshot.time;
-  }
+  auto health = plan_pass(schedule, *observed, {}).health;
   const std::lock_guard lock{mutex_};
-  newest_[schedule.name] = std::move(times);
+  health_[schedule.name] = std::move(health);
 }
 
-BackupAges::Newest BackupAges::newest() const {
+BackupAges::Health BackupAges::health() const {
   const std::lock_guard lock{mutex_};
-  return newest_;
+  return health_;
 }
 
 }  // namespace lvmd::controller

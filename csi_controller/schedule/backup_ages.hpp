@@ -4,22 +4,23 @@
 
 #include <map>
 #include <mutex>
-#include <optional>
 #include <thread>
 
-#include "csi_controller/schedule/schedule.hpp"
+#include "csi_controller/schedule/plan.hpp"
+#include "lib/api/logical_volume.hpp"
+#include "lib/kube/http_client.hpp"
 
 namespace lvmd::controller {
 
 // Thread-safe.
 class BackupAges {
  public:
-  // By the name of the schedule and "NAMESPACE/CLAIM": the time of the newest complete snapshot, in
-  // seconds since 1970.
-  using Newest = std::map<std::string, std::map<std::string, std::optional<std::int64_t>>>;
+  // By the name of the schedule and "NAMESPACE/CLAIM".
+  using Health = std::map<std::string, std::map<std::string, backups::Health>>;
 
-  // Reads the objects at once, and then every minute. Without schedules, sends no request.
-  BackupAges(const kube::KubeOptions& access, kube::StopSignal stop,
+  // Reads the objects at once, and then every minute, or less often if that takes seconds. Without
+  // schedules, sends no request.
+  BackupAges(const kube::KubeOptions& access, kube::StopSignal stop, api::Group group,
              std::vector<Schedule> schedules);
   BackupAges(const BackupAges&) = delete;
   BackupAges& operator=(const BackupAges&) = delete;
@@ -27,16 +28,17 @@ class BackupAges {
 
   [[nodiscard]] const std::vector<Schedule>& schedules() const { return schedules_; }
   // A reading that fails leaves the previous result.
-  [[nodiscard]] Newest newest() const;
+  [[nodiscard]] Health health() const;
 
  private:
   void read(const Schedule& schedule);
 
   const kube::StopSignal stop_;
   kube::HttpClient http_;
+  const api::Group group_;
   const std::vector<Schedule> schedules_;
   mutable std::mutex mutex_;
-  Newest newest_;
+  Health health_;
   std::jthread thread_;
 };
 

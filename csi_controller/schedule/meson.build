@@ -2,6 +2,8 @@ controller_schedule_deps = [kube_dep]
 controller_schedule = static_library(
   'controller_schedule',
   'backup_ages.cpp',
+  'observation.cpp',
+  'plan.cpp',
   'schedule.cpp',
   'schedule_run.cpp',
   dependencies: controller_schedule_deps,

@@ -3,6 +3,7 @@
 
 #include "csi_controller/schedule/schedule.hpp"
 #include "lib/api/logical_volume.hpp"
+#include "lib/kube/http_client.hpp"
 
 namespace lvmd::controller {
 

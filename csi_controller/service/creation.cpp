@@ -271,6 +271,25 @@ Result<NewObject> plan_volume(ObjectStore& store, const VolumeRequest& request) 
   return desired_volume(request, node, size);
 }
 
+// A claim that is recovered needs its labels, or its schedule would not select it [C-SNAP-6].
+Result<NewObject> plan_snapshot(ObjectStore& store, const SnapshotRequest& request) {
+  NewObject object = desired_snapshot(request);
+  const std::string claim = annotated_claim(request.source);
+  if (!request.is_online || claim.empty()) return object;
+  const auto entry = store.read_claim_record(claim);
+  if (!entry && entry.error().code == Code::kNotFound) return object;
+  RETURN_IF_ERROR(entry);
+  object.annotations[api::kIndexAnnotation] = to_string(*entry, api::kMaxIndexRecordBytes);
+  api::PersistentVolumeRecord record = record_of(request.source);
+  record.labels = entry->labels;
+  const std::string text = to_string(record);
+  if (text == annotation_of(request.source, api::kPersistentVolumeAnnotation)) return object;
+  // csi-snapshotter repeats the call after a conflict.
+  RETURN_IF_ERROR(store.set_metadata(request.source,
+                                     {.annotations = {{api::kPersistentVolumeAnnotation, text}}}));
+  return object;
+}
+
 }  // namespace
 
 Result<LogicalVolume> create_volume(ObjectStore& store, const VolumeRequest& request,
@@ -290,7 +309,7 @@ Result<LogicalVolume> create_snapshot(ObjectStore& store, const SnapshotRequest&
                                       const CallLimit& limit) {
   const Plan plan{
       .name = request.key.name,
-      .new_object = [&]() -> Result<NewObject> { return desired_snapshot(request); },
+      .new_object = [&] { return plan_snapshot(store, request); },
       .check_matches_request =
           [&](const LogicalVolume& object) { return check_matches_request(object, request); }};
   return Creation{store, plan, limit}.run();

@@ -13,14 +13,17 @@ namespace lvmd::controller {
 namespace {
 
 constexpr std::chrono::milliseconds kLongestCleanupInterval{10'000};
+// How long a node has to report anything about a backup that it is to look up, and to find it.
+constexpr std::chrono::seconds kSilentLookup{20};
+constexpr std::chrono::minutes kFailedLookup{5};
 
 // Returns false if the step must be repeated.
 bool report(const Status& done, const std::string& node, const std::string& name) {
   if (done || done.error().code == Code::kNotFound) return true;
   // Aborted: the other replica or a sidecar has changed the object.
   if (done.error().code != Code::kAborted && done.error().code != Code::kCancelled)
-    log::warning(fmt::format("cannot clean up LogicalVolume {} of the deleted node {}: {}", name,
-                             node, describe(done.error())));
+    log::warning(fmt::format("cannot clean up LogicalVolume {} of node {}: {}", name, node,
+                             describe(done.error())));
   return false;
 }
 
@@ -39,6 +42,7 @@ void NodeCleanup::run_once(Time now) {
     static_cast<void>(store_.track_absence({}, now));
     return;
   }
+  hand_over_waiting_backups(now);
   const auto uses = store_.cache().nodes();
   const auto names = std::views::keys(uses);
   const auto absent = store_.track_absence({names.begin(), names.end()}, now);
@@ -107,17 +111,68 @@ Status NodeCleanup::release(const std::string& node, const std::string& name) {
   return {};
 }
 
-// Any reconciler can delete a backup. The choice varies, so that one broken node holds up few.
+void NodeCleanup::hand_over_waiting_backups(Time now) {
+  std::map<std::string, Time> earlier = std::exchange(waiting_since_, {});
+  std::vector<std::pair<ObjectSummary, Time::duration>> waiting;
+  store_.cache().for_each([&](const ObjectSummary& object) {
+    if (!object.snapshot) return;
+    if (!object.snapshot->awaits_lookup && !(object.snapshot->is_stored && object.is_being_deleted))
+      return;
+    const std::string key = object.uid + object.node;
+    const Time since = waiting_since_[key] = earlier.try_emplace(key, now).first->second;
+    waiting.emplace_back(object, now - since);
+  });
+  for (const auto& [object, waited] : waiting)
+    report(hand_over_if_due(object, waited), object.node, object.name);
+}
+
+// [C-NODE-5]
+Status NodeCleanup::hand_over_if_due(const ObjectSummary& summary, Time::duration waited) {
+  const bool has_node = store_.nodes().find(summary.node).has_value();
+  if (!summary.snapshot->awaits_lookup) {
+    // release() handles a deleted node.
+    if (!has_node || waited < options_.grace_period) return {};
+    ASSIGN_OR_RETURN(const bool is_dead, store_.is_node_dead(summary.node));
+    if (!is_dead) return {};
+  } else if (has_node && waited < kSilentLookup) {
+    return {};
+  }
+  ASSIGN_OR_RETURN(const auto object, store_.read(summary.name));
+  if (object.uid != summary.uid || object.spec.node_name != summary.node) return {};
+  if (!summary.snapshot->awaits_lookup) return hand_over(object);
+  if (!awaits_lookup(object)) return {};
+  const auto holders = store_.cache().with_handle(object.volume_id());
+  const auto is_original = [](const ObjectSummary& one) {
+    return one.is_created && !one.is_being_deleted;
+  };
+  // No node has acted on the object, so its deletion cannot affect the backup.
+  if (!object.has_finalizer && std::ranges::any_of(holders, is_original)) {
+    RETURN_IF_ERROR(store_.remove(object, DeleteMode::kIfUnchanged));
+    return {};
+  }
+  return has_node && object.status.snapshot && waited < kFailedLookup ? Status{}
+                                                                      : hand_over(object);
+}
+
+// Any reconciler can find or delete a backup. Each node is tried in turn, and the first choice
+// varies, so that one broken node holds up few backups.
 Status NodeCleanup::hand_over(const api::LogicalVolume& object) {
+  const std::string& former = object.spec.node_name;
   std::vector<std::string> nodes;
   store_.nodes().for_each([&nodes](const StorageNode& node) {
     if (!node.capacities.empty()) nodes.push_back(node.name);
   });
-  if (nodes.empty()) return {};
-  const std::string& node = nodes[std::hash<std::string>{}(object.uid) % nodes.size()];
-  RETURN_IF_ERROR(store_.set_node(object, node));
-  log::notice(fmt::format("node {} deletes the backup of LogicalVolume {} for the deleted node {}",
-                          node, object.key.name, object.spec.node_name));
+  const auto found = std::ranges::find(nodes, former);
+  const std::size_t first = found != nodes.end() ? static_cast<std::size_t>(found - nodes.begin())
+                                                 : std::hash<std::string>{}(object.uid);
+  for (std::size_t step = 0; step < nodes.size(); ++step) {
+    const std::string& node = nodes[(first + step) % nodes.size()];
+    if (node == former || store_.is_node_dead(node).value_or(true)) continue;
+    RETURN_IF_ERROR(store_.set_node(object, node));
+    log::notice(fmt::format("node {} takes over the backup of LogicalVolume {} from node {}", node,
+                            object.key.name, former));
+    break;
+  }
   return {};
 }
 

@@ -1,5 +1,5 @@
-// Handles the objects of deleted Nodes, on which no reconciler acts any more. See the C-NODE rules
-// in docs/internals/csi.md.
+// Handles the objects of deleted Nodes, and the backups of dead ones. See the C-NODE rules in
+// docs/internals/csi.md.
 #pragma once
 
 #include <chrono>
@@ -47,6 +47,8 @@ class NodeCleanup {
                                        const std::map<std::string, NodeUse>& uses, Time now);
   void clean_up(const std::string& node, const Work& work, Time now);
   [[nodiscard]] Status release(const std::string& node, const std::string& name);
+  void hand_over_waiting_backups(Time now);
+  [[nodiscard]] Status hand_over_if_due(const ObjectSummary& summary, Time::duration waited);
   [[nodiscard]] Status hand_over(const api::LogicalVolume& object);
   [[nodiscard]] Status delete_volume(const std::string& node, const std::string& name);
 
@@ -55,6 +57,8 @@ class NodeCleanup {
   // When delete_volume() last succeeded, by object. One that stays is checked once per grace
   // period.
   std::map<std::string, Time> checked_;
+  // Since when a backup has waited for a node, by the UID of its object and the name of that node.
+  std::map<std::string, Time> waiting_since_;
   // The last time at which most nodes were absent, if it is within the grace period.
   std::optional<Time> most_absent_at_;
 };

@@ -41,6 +41,11 @@ struct PersistentVolumeSpec {
   // Empty unless the node affinity names exactly one node.
   std::string node{};
   api::PersistentVolumeRecord record{};
+
+  // True if csi-provisioner is about to delete it.
+  [[nodiscard]] bool is_obsolete() const {
+    return !record.released.empty() && !claim.uid.empty() && reclaim_policy == "Delete";
+  }
 };
 
 // The keys to set. All others stay.
@@ -87,6 +92,17 @@ class ObjectStore {
   // Returns the parameter node-stage-secret-name of the claim's StorageClass, which may be empty or
   // a template. Returns NotFound if the claim or the class does not exist.
   [[nodiscard]] virtual Result<std::string> read_secret_name(const std::string& claim) = 0;
+
+  // Returns the labels, the class, the modes and the UID of the claim, or NotFound.
+  [[nodiscard]] virtual Result<api::PersistentVolumeRecord> read_claim_record(
+      const std::string& claim) = 0;
+
+  // Returns true if the Node does not exist, or has not been ready for five minutes.
+  [[nodiscard]] virtual Result<bool> is_node_dead(const std::string& name) = 0;
+
+  // If several PersistentVolumes name the volume, or several VolumeSnapshotContents the backup,
+  // returns the kind and the name of one that does not ask for its deletion. Otherwise returns "".
+  [[nodiscard]] virtual Result<std::string> find_other_user(const api::LogicalVolume& object) = 0;
 
   // Searches all PersistentVolumes for one that has the handle, and prefers one with a claim.
   [[nodiscard]] virtual Result<std::optional<PersistentVolumeSpec>> find_persistent_volume(

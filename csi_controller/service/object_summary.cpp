@@ -16,8 +16,14 @@ bool is_ready_to_use(const api::LogicalVolume& snapshot) {
 
 }  // namespace
 
-std::size_t hash_record(const std::string& claim, const std::string& record) {
-  return std::hash<std::string>{}(claim + " " + record);
+std::size_t hash_record(const std::string& claim, api::PersistentVolumeRecord record) {
+  record.labels.clear();
+  return std::hash<std::string>{}(claim + " " + to_string(record));
+}
+
+bool awaits_lookup(const api::LogicalVolume& object) {
+  return object.is_imported() && !has_volume(object) &&
+         object.annotations.contains(api::kBackupAnnotation);
 }
 
 ObjectSummary summarize(const api::LogicalVolume& object) {
@@ -34,8 +40,7 @@ ObjectSummary summarize(const api::LogicalVolume& object) {
       .is_imported = object.is_imported(),
       .lacks_volume_id = object.lacks_volume_id,
       .has_protection_annotation = object.annotations.contains(api::kProtectedAnnotation),
-      .record_hash = hash_record(annotated_claim(object),
-                                 annotation_of(object, api::kPersistentVolumeAnnotation))};
+      .record_hash = hash_record(annotated_claim(object), record_of(object))};
   if (const auto* const ready = api::find_condition(object.status.conditions, api::kReadyType);
       ready != nullptr && ready->status == api::kFalse)
     summary.problem = std::make_shared<ObjectSummary::Problem>(
@@ -46,7 +51,8 @@ ObjectSummary summarize(const api::LogicalVolume& object) {
                                 .source_handle = annotation_of(object, kSourceVolumeAnnotation),
                                 .creation_timestamp = object.creation_timestamp,
                                 .is_ready = is_ready_to_use(object),
-                                .is_stored = api::is_backed_up(object)});
+                                .is_stored = api::is_backed_up(object),
+                                .awaits_lookup = awaits_lookup(object)});
   return summary;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "lib/api/logical_volume.hpp"
+#include "lib/api/persistent_volume_record.hpp"
 
 namespace lvmd::controller {
 
@@ -27,6 +28,7 @@ struct ObjectSummary {
     bool is_ready = false;
     // True if it has a backup in a repository.
     bool is_stored = false;
+    bool awaits_lookup = false;
   };
 
   // Returns status.volumeID. Only valid if `is_created` is true.
@@ -58,7 +60,11 @@ struct ObjectSummary {
   std::shared_ptr<const Snapshot> snapshot{};
 };
 
-[[nodiscard]] std::size_t hash_record(const std::string& claim, const std::string& record);
+// Ignores the labels, which do not come from the PersistentVolume.
+[[nodiscard]] std::size_t hash_record(const std::string& claim, api::PersistentVolumeRecord record);
+
+// True if the object names a backup, and its node has found neither that nor an LV yet.
+[[nodiscard]] bool awaits_lookup(const api::LogicalVolume& object);
 
 [[nodiscard]] ObjectSummary summarize(const api::LogicalVolume& object);
 

@@ -35,7 +35,9 @@ api::StringMap missing_annotations(const api::LogicalVolume& object,
   const std::string recorded = record_of(object).name;
   if (!volume.record.released.empty() && !recorded.empty() && recorded != volume.record.name)
     return wanted;
-  wanted[api::kPersistentVolumeAnnotation] = to_string(volume.record);
+  api::PersistentVolumeRecord record = volume.record;
+  record.labels = record_of(object).labels;
+  wanted[api::kPersistentVolumeAnnotation] = to_string(record);
   wanted[std::string{api::kClaimAnnotation}] = claim_of(volume);
   // lvmd never mounts what a pod has used as a raw block device.
   if (!volume.record.content.empty() &&
@@ -67,7 +69,7 @@ Status record_once(ObjectStore& store, const PersistentVolumeSpec& reported) {
 
 bool is_recorded(const ObjectSummary& object, const PersistentVolumeSpec& volume) {
   return object.has_protection_annotation &&
-         object.record_hash == hash_record(claim_of(volume), to_string(volume.record));
+         object.record_hash == hash_record(claim_of(volume), volume.record);
 }
 
 void log_protection_error(const std::string& name, const Status& done) {
@@ -110,11 +112,8 @@ void Protector::Attempts::back_off(Time now) {
 }
 
 void Protector::observe(const PersistentVolumeSpec& volume) {
-  // csi-provisioner is about to delete such a volume.
-  const bool is_obsolete = !volume.record.released.empty() && !volume.claim.uid.empty() &&
-                           volume.reclaim_policy == "Delete";
   if (!volume.record.released.empty()) forget(volume);
-  if (volume.handle.empty() || is_obsolete) return;
+  if (volume.handle.empty() || volume.is_obsolete()) return;
   const auto holders = store_.cache().with_handle(volume.handle);
   if (!holders.empty() && (is_recorded(holders.front(), volume) || record_once(store_, volume)))
     return;

@@ -284,6 +284,12 @@ Status handle(const csi_v1::CreateSnapshotRequest& request,
                           : find_without_source(store, name, request, source.error()));
   RETURN_IF_ERROR(check_backup(snapshot));
   *response.mutable_snapshot() = to_snapshot(summarize(snapshot), request.source_volume_id());
+  if (const std::string& node = snapshot.spec.node_name;
+      !response.snapshot().ready_to_use() && store.is_node_dead(node).value_or(false))
+    return fail(Code::kInternal,
+                "the backup of snapshot {} has failed, because node {} is down. It continues if "
+                "the node returns",
+                snapshot.volume_id(), node);
   return {};
 }
 

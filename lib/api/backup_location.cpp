@@ -2,7 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
+
 #include "lib/api/names.hpp"
+#include "lib/base/split.hpp"
 
 namespace lvmd::inline api {
 namespace {
@@ -17,6 +21,47 @@ std::string_view to_string(BackupLocationPhase phase) { return name_of(kPhaseNam
 
 std::optional<BackupLocationPhase> parse_backup_location_phase(std::string_view text) {
   return value_of(kPhaseNames, text);
+}
+
+std::string repository_path(std::string_view base, const std::string& claim) {
+  if (!base.starts_with("rest:")) return claim;
+  constexpr std::array kReserved{"config", "data", "index", "keys", "locks", "snapshots"};
+  const auto is_reserved = [&kReserved](const std::string& part) {
+    return std::ranges::count(kReserved, part) != 0;
+  };
+  // "rest:https:", "" and the host.
+  constexpr std::size_t kPartsWithoutPath = 3;
+  const bool has_path = split(base, '/').size() > kPartsWithoutPath;
+  return has_path || std::ranges::any_of(split(claim, '/'), is_reserved) ? flat_path(claim) : claim;
+}
+
+std::string flat_path(std::string claim) {
+  constexpr std::size_t kLongest = 250;
+  constexpr std::size_t kHashDigits = 16;
+  std::ranges::replace(claim, '/', '_');
+  if (claim.size() <= kLongest) return claim;
+  // FNV-1a.
+  std::uint64_t hash = 0xcbf29ce484222325U;
+  for (const char c : claim) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
+  return fmt::format("{}{:016x}", claim.substr(0, kLongest - kHashDigits), hash);
+}
+
+bool is_repository_path(std::string_view path) {
+  std::string claim{path};
+  std::ranges::replace(claim, '_', '/');
+  return is_claim(claim);
+}
+
+std::string path_of_repository(std::string_view repository) {
+  std::size_t slash = repository.rfind('/');
+  if (!repository.substr(slash + 1).contains('_')) slash = repository.rfind('/', slash - 1);
+  const std::string_view path = repository.substr(slash + 1);
+  return is_repository_path(path) ? std::string{path} : "";
+}
+
+std::string repository_at(std::string_view base, std::string_view path) {
+  while (base.ends_with('/')) base.remove_suffix(1);
+  return fmt::format("{}/{}", base, path);
 }
 
 std::string to_string(const LocationName& name) {

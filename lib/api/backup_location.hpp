@@ -45,6 +45,19 @@ struct BackupLocation {
   friend bool operator==(const BackupLocation&, const BackupLocation&) = default;
 };
 
+// Returns the path of the repository for new backups of the claim "NAMESPACE/NAME", within the
+// location at the address `base`. That is the claim itself, or flat_path() if restic's REST server
+// could refuse it: that server reserves some names, and has at most two levels of directories.
+[[nodiscard]] std::string repository_path(std::string_view base, const std::string& claim);
+// Returns "NAMESPACE_NAME". A path that is too long for a file name ends with a hash.
+[[nodiscard]] std::string flat_path(std::string claim);
+// True for a result of the two functions above.
+[[nodiscard]] bool is_repository_path(std::string_view path);
+// Returns the end of the repository's address that is such a path, or "".
+[[nodiscard]] std::string path_of_repository(std::string_view repository);
+// Returns the address of the repository at `path`.
+[[nodiscard]] std::string repository_at(std::string_view base, std::string_view path);
+
 // Returns "namespace/name".
 [[nodiscard]] std::string to_string(const LocationName& name);
 

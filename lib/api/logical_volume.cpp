@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/api/backup_location.hpp"
 #include "lib/api/names.hpp"
 #include "lib/api/snapshot_class.hpp"
 #include "lib/api/text_limit.hpp"
@@ -78,7 +79,7 @@ std::string spare_of(const LogicalVolume& volume) {
 }
 
 std::string to_string(const BackupReference& backup) {
-  return fmt::format("{}/{},{}", backup.storage.namespace_name, backup.storage.name, backup.claim);
+  return fmt::format("{}/{},{}", backup.storage.namespace_name, backup.storage.name, backup.path);
 }
 
 std::optional<BackupReference> backup_of(const LogicalVolume& volume) {
@@ -86,19 +87,17 @@ std::optional<BackupReference> backup_of(const LogicalVolume& volume) {
   if (const auto& snapshot = volume.status.snapshot; snapshot && !snapshot->repository.empty()) {
     if (!is_written_by_lvmd(*snapshot) || snapshot->operation == Operation::kRestore)
       return std::nullopt;
-    const std::string& path = snapshot->repository;
-    text =
-        to_string(BackupReference{.storage = snapshot->storage,
-                                  .claim = path.substr(path.rfind('/', path.rfind('/') - 1) + 1)});
+    text = to_string(BackupReference{.storage = snapshot->storage,
+                                     .path = path_of_repository(snapshot->repository)});
   }
   const std::size_t comma = text.find(',');
   if (!may_have_snapshot_class(volume) || comma == std::string::npos ||
-      !is_claim(text.substr(0, comma)) || !is_claim(text.substr(comma + 1)))
+      !is_claim(text.substr(0, comma)) || !is_repository_path(text.substr(comma + 1)))
     return std::nullopt;
   const std::size_t slash = text.find('/');
   return BackupReference{.storage = {.namespace_name = text.substr(0, slash),
                                      .name = text.substr(slash + 1, comma - slash - 1)},
-                         .claim = text.substr(comma + 1)};
+                         .path = text.substr(comma + 1)};
 }
 
 bool has_volume(const LogicalVolume& volume) {

@@ -190,6 +190,8 @@ inline constexpr const char* kConfirmAnnotation = "lvmd.io/confirm-requested-at"
 inline constexpr const char* kBackupAnnotation = "lvmd.io/backup";
 // A PersistentVolumeRecord [C-KEEP-2].
 inline constexpr const char* kPersistentVolumeAnnotation = "lvmd.io/persistent-volume";
+// On an online snapshot: a PersistentVolumeRecord of its claim, for the index [C-SNAP-6].
+inline constexpr const char* kIndexAnnotation = "lvmd.io/index-entry";
 // kBlockContent, or the type of the file system [C-KEEP-4].
 inline constexpr const char* kContentAnnotation = "lvmd.io/volume-content";
 // The annotations of a snapshot's object: the volume ID of its source, and kOnlineMode for an
@@ -221,13 +223,13 @@ inline constexpr const char* kCopyOfAnnotation = "lvmd.io/copy-of";
 // Returns kSpareAnnotation, or an empty string if kDestroyAnnotation permits any removal.
 [[nodiscard]] std::string spare_of(const LogicalVolume& volume);
 
-// Names the repository of a backup: a SnapshotBackupStorage, and a claim as "NAMESPACE/NAME".
+// Names the repository of a backup: a SnapshotBackupStorage, and a repository_path() within it.
 struct BackupReference {
   LocationName storage;
-  std::string claim;
+  std::string path;
 };
 
-// Returns "NAMESPACE/STORAGE,NAMESPACE/CLAIM".
+// Returns "NAMESPACE/STORAGE,PATH".
 [[nodiscard]] std::string to_string(const BackupReference& backup);
 
 // Reads status.snapshot if it has a repository, and kBackupAnnotation otherwise. Returns nullopt if

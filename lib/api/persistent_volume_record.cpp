@@ -11,10 +11,8 @@
 namespace lvmd::inline api {
 namespace {
 
-constexpr std::size_t kMaxRecordBytes = 1000;
-
 // The keys are on the disks, so they must not change.
-constexpr StringFields<PersistentVolumeRecord, 8> kRecordFields{{
+constexpr StringFields<PersistentVolumeRecord, 11> kRecordFields{{
     {"released", &PersistentVolumeRecord::released},
     {"name", &PersistentVolumeRecord::name},
     {"content", &PersistentVolumeRecord::content},
@@ -23,6 +21,9 @@ constexpr StringFields<PersistentVolumeRecord, 8> kRecordFields{{
     {"secret", &PersistentVolumeRecord::secret},
     {"attributes", &PersistentVolumeRecord::attributes_class},
     {"options", &PersistentVolumeRecord::mount_options},
+    {"claim", &PersistentVolumeRecord::claim},
+    {"uid", &PersistentVolumeRecord::claim_uid},
+    {"labels", &PersistentVolumeRecord::labels},
 }};
 
 std::string escape_for_tag(std::string_view value) {
@@ -50,13 +51,17 @@ std::string unescape_from_tag(std::string_view text) {
 
 }  // namespace
 
-std::string to_string(const PersistentVolumeRecord& record) {
+std::string to_string(const PersistentVolumeRecord& record, std::size_t max_bytes) {
   std::string text;
   for (const auto& [key, member] : kRecordFields) {
     if ((record.*member).empty()) continue;
-    const std::string field =
+    std::string field =
         fmt::format("{}{}={}", text.empty() ? "" : "&", key, escape_for_tag(record.*member));
-    if (text.size() + field.size() <= kMaxRecordBytes) text += field;
+    const auto fits = [&] { return text.size() + field.size() <= max_bytes; };
+    const std::string comma = escape_for_tag(",");
+    while (member == &PersistentVolumeRecord::labels && !fits() && field.contains(comma))
+      field.erase(field.rfind(comma));
+    if (fits()) text += field;
   }
   return text;
 }

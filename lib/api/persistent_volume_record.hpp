@@ -23,13 +23,24 @@ struct PersistentVolumeRecord {
   std::string secret{};
   std::string attributes_class{};
   std::string mount_options{};
+  // Only an entry of the index of backups has these two: "NAMESPACE/NAME" of the claim, and its
+  // UID.
+  std::string claim{};
+  std::string claim_uid{};
+  // The labels that the claim had at its last backup, as "KEY=VALUE", the shortest first.
+  std::string labels{};
 
   friend bool operator==(const PersistentVolumeRecord&, const PersistentVolumeRecord&) = default;
 };
 
+// The lengths that fit into an LVM tag, and into an entry of the index.
+inline constexpr std::size_t kMaxTagRecordBytes = 1000;
+inline constexpr std::size_t kMaxIndexRecordBytes = 16000;
+
 // Returns "KEY=VALUE&...", in which "#XX" stands for a byte that an LVM tag cannot have. Omits the
-// fields that would make the tag too long, the last ones first.
-[[nodiscard]] std::string to_string(const PersistentVolumeRecord& record);
+// labels, and then the fields, that would make the text too long, the last ones first.
+[[nodiscard]] std::string to_string(const PersistentVolumeRecord& record,
+                                    std::size_t max_bytes = kMaxTagRecordBytes);
 
 // Accepts any text, and ignores what it does not know.
 [[nodiscard]] PersistentVolumeRecord parse_persistent_volume_record(std::string_view text);

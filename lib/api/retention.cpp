@@ -11,7 +11,6 @@ std::vector<std::size_t> expired_backups(std::span<const std::int64_t> times, co
                                          std::int64_t now) {
   constexpr std::int64_t kHour = 3600;
   constexpr std::int64_t kDay = 24 * kHour;
-  constexpr std::int64_t kClockSkew = 300;
   // 1970 began on a Thursday.
   constexpr std::int64_t kSinceMonday = 3 * kDay;
   struct Rule {
@@ -25,7 +24,7 @@ std::vector<std::size_t> expired_backups(std::span<const std::int64_t> times, co
   std::int64_t last = std::max<std::int64_t>(keep.last, 1);
   std::vector<std::size_t> expired;
   for (std::size_t index = times.size(); index-- > 0;) {
-    if (times[index] > now + kClockSkew) continue;
+    if (times[index] > now + kClockSkewSeconds) continue;
     bool is_kept = last-- > 0;
     for (Rule& rule : rules) {
       const std::int64_t period = (times[index] + kSinceMonday) / rule.period;

@@ -19,6 +19,8 @@ struct Retention {
   [[nodiscard]] bool is_empty() const { return last + hourly + daily + weekly == 0; }
 };
 
+inline constexpr std::int64_t kClockSkewSeconds = 300;
+
 // `times` are those of the complete backups, oldest first, in seconds since 1970. Returns the
 // ascending indexes of those to delete, which never include the newest one. A backup from more than
 // five minutes after `now` is kept and does not count, because a clock was wrong.

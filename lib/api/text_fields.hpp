@@ -38,7 +38,7 @@ inline constexpr StringFields<Condition, 5> kConditionStringFields{{
 }};
 
 // The fields of status.snapshot.
-inline constexpr StringFields<SnapshotStatus, 9> kSnapshotStringFields{{
+inline constexpr StringFields<SnapshotStatus, 10> kSnapshotStringFields{{
     {"startTime", &SnapshotStatus::start_time},
     {"completionTime", &SnapshotStatus::completion_time},
     {"duration", &SnapshotStatus::duration},
@@ -46,6 +46,7 @@ inline constexpr StringFields<SnapshotStatus, 9> kSnapshotStringFields{{
     {"repository", &SnapshotStatus::repository},
     {"snapshotID", &SnapshotStatus::snapshot_id},
     {"backupID", &SnapshotStatus::backup_id},
+    {"listing", &SnapshotStatus::listing},
     {"version", &SnapshotStatus::version},
     {"retryRequestedAt", &SnapshotStatus::retry_requested_at},
 }};

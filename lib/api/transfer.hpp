@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace lvmd::inline api {
 
@@ -77,6 +78,9 @@ struct SnapshotStatus {
   std::string snapshot_id{};
   // The volume ID of the object that requested the backup.
   std::string backup_id{};
+  // After a backup: the short IDs of the newest kMaxListedBackups backups in its repository, with
+  // commas between them. Empty if they are unknown [R-ONLINE-18].
+  std::string listing{};
   // The format of the stored data.
   std::string version{};
   // The number of times that the phase became Pending. A manual retry resets it.
@@ -86,6 +90,14 @@ struct SnapshotStatus {
 
   friend bool operator==(const SnapshotStatus&, const SnapshotStatus&) = default;
 };
+
+// With this number, status.snapshot.listing has less than 4,096 bytes.
+inline constexpr std::size_t kMaxListedBackups = 450;
+
+// The first group of a UUID, which tells the backups of one repository apart.
+[[nodiscard]] inline std::string short_backup_id(const std::string& id) {
+  return id.substr(0, id.find('-'));
+}
 
 // The format that lvmd writes into repositories, for status.snapshot.version.
 inline constexpr std::string_view kBackupFormatVersion = "lvmd.v1";
@@ -134,6 +146,10 @@ struct Transfer {
   std::optional<StoredBackup> backup{};
   // The size that a restore of this backup needs. 0 if that of the volume is enough.
   std::int64_t restore_size_bytes = 0;
+  // The IDs of the backups that the repository has, oldest first, if lvmd has listed them.
+  std::vector<std::string> backup_ids{};
+  // Why a backup could not update the index.
+  std::string index_error{};
 
   friend bool operator==(const Transfer&, const Transfer&) = default;
 };

@@ -114,7 +114,8 @@ Result<std::optional<Output>> drain_until_end(Process& process, Clock::time_poin
 Result<ProgramOutput> run_program(const std::string& program,
                                   std::span<const std::string> arguments,
                                   std::chrono::milliseconds time_limit,
-                                  const std::vector<std::string>& environment) {
+                                  const std::vector<std::string>& environment,
+                                  int other_exit_code) {
   const auto deadline = Clock::now() + time_limit;
   ProcessSpec spec{
       .arguments = {program}, .output = ProcessSpec::kPipe, .errors = ProcessSpec::kPipe};
@@ -129,9 +130,10 @@ Result<ProgramOutput> run_program(const std::string& program,
   ASSIGN_OR_RETURN(const auto status, process.wait());
   std::string& errors = output->err;
   while (errors.ends_with('\n')) errors.pop_back();
-  if (!status.succeeded())
+  if (!status.succeeded() && (status.signal != 0 || status.code != other_exit_code))
     return fail(Code::kInternal, "{} {}: {}", program, describe(status), errors);
-  return ProgramOutput{.out = std::move(output->out), .errors = std::move(errors)};
+  return ProgramOutput{
+      .out = std::move(output->out), .errors = std::move(errors), .exit_code = status.code};
 }
 
 }  // namespace lvmd

@@ -25,15 +25,18 @@ struct ProgramOutput {
   std::string out;
   // The standard error of a program that succeeded: warnings, without trailing newlines.
   std::string errors;
+  int exit_code = 0;
 };
 
 // Runs `program` with an empty stdin, and with minimal_environment() plus `environment`
-// ("NAME=value"). Returns the output if the program exits with code 0. After `time_limit`, kills it
-// and returns DeadlineExceeded. Any other failure is Internal, with the exit status and stderr, or
-// with the reason why the program could not start. Blocks the calling thread. Thread-safe.
+// ("NAME=value"). Returns the output if the program exits with 0 or `other_exit_code`. After
+// `time_limit`, kills it and returns DeadlineExceeded. Any other failure is Internal, with the exit
+// status and stderr, or with the reason why the program could not start. Blocks the calling thread.
+// Thread-safe.
 [[nodiscard]] Result<ProgramOutput> run_program(const std::string& program,
                                                 std::span<const std::string> arguments,
                                                 std::chrono::milliseconds time_limit,
-                                                const std::vector<std::string>& environment = {});
+                                                const std::vector<std::string>& environment = {},
+                                                int other_exit_code = 0);
 
 }  // namespace lvmd

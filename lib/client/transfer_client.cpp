@@ -67,11 +67,14 @@ Transfer transfer_from(const v1::Transfer& proto) {
                                    .transient = proto.error().transient()};
   if (proto.has_start_time()) transfer.start_time = time_from(proto.start_time());
   if (proto.has_completion_time()) transfer.completion_time = time_from(proto.completion_time());
-  for (const v1::Backup& backup : proto.backups())
+  transfer.index_error = proto.index_error();
+  for (const v1::Backup& backup : proto.backups()) {
+    transfer.backup_ids.push_back(backup.id());
     transfer.backup = {.snapshot_id = backup.snapshot_id(),
                        .size_bytes = static_cast<std::int64_t>(
                            backup.size_bytes() - (backup.encrypted() ? kLuksHeaderBytes : 0)),
                        .is_encrypted = backup.encrypted()};
+  }
   return transfer;
 }
 
@@ -153,6 +156,8 @@ class TransferClient final : public TransferService {
     set_repository(message, request.repository);
     message.set_mode(to_proto(request.repository.settings.mode));
     message.set_verify(request.repository.settings.verify);
+    message.set_index_path(request.index_path);
+    message.set_index_entry(request.index_entry);
     return call(&Stub::StartBackup, message);
   }
 

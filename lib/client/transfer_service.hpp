@@ -26,6 +26,9 @@ struct TransferRequest {
   // The backup to restore. One of the two may be empty. A deletion uses only backup_id.
   std::string snapshot_id{};
   std::string backup_id{};
+  // Only for a backup, as in StartBackupRequest.
+  std::string index_path{};
+  std::string index_entry{};
 };
 
 // Thread-safe. A failed call returns lvmd's code and message, or Unavailable if lvmd is

@@ -50,4 +50,10 @@ std::string to_body(const json& value) {
   return value.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
+std::string snapshot_handle_of(const nlohmann::json& content) {
+  std::string handle = string_member(member(content, "status"), "snapshotHandle");
+  if (!handle.empty()) return handle;
+  return string_member(member(member(content, "spec"), "source"), "snapshotHandle");
+}
+
 }  // namespace lvmd::kube

@@ -32,6 +32,9 @@ void read_string_fields(const nlohmann::json& object, const StringFields<T, kSiz
   for (const auto& [name, member] : fields) out.*member = string_member(object, name);
 }
 
+// Returns the CSI handle that a VolumeSnapshotContent names, or "".
+[[nodiscard]] std::string snapshot_handle_of(const nlohmann::json& content);
+
 // Returns null for an empty text. In a merge patch, null removes the field.
 [[nodiscard]] nlohmann::json text_or_null(const std::string& text);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/timestamp.hpp"
 #include "lib/kube/json_member.hpp"
 #include "lib/kube/kube_api.hpp"
 
@@ -56,6 +57,21 @@ std::string capacity_patch(const StringMap& present, const StringMap& wanted) {
     if (!wanted.contains(key)) annotations[key] = nullptr;
   for (const auto& [key, value] : wanted) annotations[key] = value;
   return json{{"metadata", {{"annotations", std::move(annotations)}}}}.dump();
+}
+
+Result<bool> is_dead_node(Result<HttpResponse> response, std::int64_t now) {
+  constexpr std::int64_t kDeadSeconds = 300;
+  const auto body = body_of(std::move(response));
+  if (!body && body.error().code == Code::kNotFound) return true;
+  RETURN_IF_ERROR(body);
+  ASSIGN_OR_RETURN(const auto node, parse_response(*body));
+  for (const nlohmann::json& condition : member(member(node, "status"), "conditions")) {
+    if (string_member(condition, "type") != "Ready") continue;
+    const auto since = parse_time(string_member(condition, "lastTransitionTime"));
+    return string_member(condition, "status") != "True" &&
+           now - since.value_or(UnixTime{}).seconds >= kDeadSeconds;
+  }
+  return false;
 }
 
 }  // namespace lvmd::kube

@@ -9,6 +9,7 @@
 #include "lib/api/inventory.hpp"
 #include "lib/api/logical_volume.hpp"
 #include "lib/base/result.hpp"
+#include "lib/kube/http_client.hpp"
 
 namespace lvmd::kube {
 
@@ -36,5 +37,9 @@ inline constexpr std::string_view kNodesPath = "/api/v1/nodes";
 
 // Returns a merge patch that sets all of `wanted` and removes the other annotations in `present`.
 [[nodiscard]] std::string capacity_patch(const StringMap& present, const StringMap& wanted);
+
+// Takes the response to a GET of a Node. Returns true if the Node does not exist, or has not been
+// ready for five minutes at `now`, in seconds since 1970. Kubernetes evicts its pods after as long.
+[[nodiscard]] Result<bool> is_dead_node(Result<HttpResponse> response, std::int64_t now);
 
 }  // namespace lvmd::kube

@@ -105,7 +105,7 @@ spec:
         !(path + '.' + key in variables.parts[1]) && path + '.' + key != 'status.conditions'
         && variables.parts[1][path][?key] != variables.parts[0][path][?key]
         && size(bytes('%s'.format([variables.parts[1][path][key]])))
-        > (key == 'message' ? 1024 : key == 'repository' ? 4096 : 256))
+        > (key == 'message' ? 1024 : key in ['repository', 'listing'] ? 4096 : 256))
         .map(key, path + '.' + key)).filter(fields, size(fields) > 0)
     - name: ownTypes
       expression: >-
@@ -217,7 +217,7 @@ spec:
       reason: Forbidden
       messageExpression: >-
         variables.tooLong[0][0] + ' is too long: lvmd-reconciler may write 1024 bytes into a '
-        + 'message, 4096 into the repository and 256 into any other field'
+        + 'message, 4096 into the repository or the listing, and 256 into any other field'
     - expression: >-
         variables.newConditions.filter(one, !(one.type in variables.ownTypes))
         == variables.oldConditions.filter(one, !(one.type in variables.ownTypes))

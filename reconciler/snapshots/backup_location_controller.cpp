@@ -105,8 +105,7 @@ CheckOutcome evaluate_check(const BackupLocation& location, const Result<Transfe
 }
 
 std::string repository_for_check(std::string_view base) {
-  while (base.ends_with('/')) base.remove_suffix(1);
-  return fmt::format("{}/{}", base, kCheckDirectory);
+  return repository_at(base, kCheckDirectory);
 }
 
 namespace {

@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "lib/api/backup_location.hpp"
 #include "lib/api/reason.hpp"
 #include "lib/base/reason.hpp"
 
@@ -221,9 +222,8 @@ std::optional<Error> check_backup_valid(const LogicalVolume& desired) {
 
 std::string repository_for(const std::string& base, const PersistentVolume& volume) {
   if (volume.claim_namespace.empty() && volume.claim_name.empty()) return base;
-  std::string_view root = base;
-  while (root.ends_with('/')) root.remove_suffix(1);
-  return fmt::format("{}/{}/{}", root, volume.claim_namespace, volume.claim_name);
+  return repository_at(base,
+                       repository_path(base, volume.claim_namespace + "/" + volume.claim_name));
 }
 
 bool is_within(const std::string& base, const std::string& location) {

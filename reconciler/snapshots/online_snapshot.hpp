@@ -64,8 +64,8 @@ struct OnlineRules {
 // Checks that a successful backup is valid, so that the local volume can be removed [R-ONLINE-13].
 [[nodiscard]] std::optional<Error> check_backup_valid(const LogicalVolume& desired);
 
-// Returns `base`/NAMESPACE/NAME for the volume's PVC, or `base` if there is no PVC. `base` is the
-// URL or directory of the backup location [R-ONLINE-9].
+// Returns the repository for new backups of the volume's PVC, or `base` if there is no PVC. `base`
+// is the URL or directory of the backup location [R-ONLINE-9].
 [[nodiscard]] std::string repository_for(const std::string& base, const PersistentVolume& volume);
 
 // Returns true if `location` is `base` or below it, or if `base` is empty. The reconciler sends the

@@ -84,7 +84,7 @@ Step plan_start(const LogicalVolume& desired, const SnapshotObserved& observed,
                : name_repository_of_backup(desired, observed, volume);
   if (now.operation != Operation::kDelete)
     if (auto step = resolve_class(desired, volume)) return std::move(*step);
-  if (auto step = require_location(now, observed)) return std::move(*step);
+  if (auto step = require_location(desired, observed)) return std::move(*step);
   return start_step(now.operation);
 }
 

@@ -1,5 +1,6 @@
 #include "reconciler/snapshots/repository_plan.hpp"
 
+#include "lib/api/backup_location.hpp"
 #include "lib/api/reason.hpp"
 #include "lib/base/reason.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
@@ -18,10 +19,9 @@ Step write_snapshot(const LogicalVolume& desired, SnapshotStatus snapshot) {
   return WriteSnapshotStatus{snapshot_update(desired, std::move(snapshot))};
 }
 
-Step name_repository(const LogicalVolume& desired, const SnapshotObserved& observed,
-                     const PersistentVolume& volume) {
+Step name_repository(const LogicalVolume& desired, std::string repository) {
   SnapshotStatus named = *desired.status.snapshot;
-  named.repository = repository_for(*observed.location_base, volume);
+  named.repository = std::move(repository);
   return write_snapshot(desired, std::move(named));
 }
 
@@ -41,7 +41,7 @@ std::optional<Step> plan_imported_restore(const LogicalVolume& desired,
 // The snapshot has no LV, so only the repository can have its data.
 Step plan_backup_lookup(const LogicalVolume& desired, const SnapshotObserved& observed) {
   const SnapshotStatus& now = *desired.status.snapshot;
-  if (auto step = require_location(now, observed)) return std::move(*step);
+  if (auto step = require_location(desired, observed)) return std::move(*step);
   if (!observed.backup) return FindBackup{};
   const auto& found = observed.backup->found;
   if (!found)
@@ -67,8 +67,17 @@ Step plan_backup_lookup(const LogicalVolume& desired, const SnapshotObserved& ob
 
 }  // namespace
 
-std::optional<Step> require_location(const SnapshotStatus& now, const SnapshotObserved& observed) {
+std::optional<Step> require_location(const LogicalVolume& desired,
+                                     const SnapshotObserved& observed) {
+  const SnapshotStatus& now = *desired.status.snapshot;
   if (!observed.location_base) return FindBackupLocation{now.storage};
+  // The storage and the path identify a repository. The address of the storage can change.
+  if (const std::string path = path_of_repository(now.repository);
+      !path.empty() && !observed.location_base->empty() &&
+      now.repository != *observed.location_base) {
+    std::string current = repository_at(*observed.location_base, path);
+    if (current != now.repository) return name_repository(desired, std::move(current));
+  }
   if (is_within(*observed.location_base, now.repository)) return std::nullopt;
   return UnmetTransferPrecondition{
       make_error(Code::kFailedPrecondition,
@@ -82,11 +91,12 @@ Step name_repository_of_backup(const LogicalVolume& desired, const SnapshotObser
                                const VolumeObserved& volume) {
   const SnapshotStatus& now = *desired.status.snapshot;
   if (!observed.location_base) return FindBackupLocation{now.storage};
+  const std::string& base = *observed.location_base;
   if (const auto backup = backup_of(desired); backup && desired.is_imported())
-    return name_repository(desired, observed, split_claim(backup->claim));
+    return name_repository(desired, repository_at(base, backup->path));
   if (!volume.source) return FindSource{};
   if (!volume.source->claim.empty())
-    return name_repository(desired, observed, split_claim(volume.source->claim));
+    return name_repository(desired, repository_for(base, split_claim(volume.source->claim)));
   // The PVC is that of the snapshot's source volume.
   const std::string& name = volume.source->exists ? volume.source->spec_name : desired.spec.source;
   if (!observed.persistent_volume) return FindPersistentVolume{name};
@@ -97,7 +107,7 @@ Step name_repository_of_backup(const LogicalVolume& desired, const SnapshotObser
             "there is no PersistentVolume \"{}\", so the PVC of spec.source \"{}\" is unknown",
             name, desired.spec.source)
             .because(reconciler_reason::kNoPersistentVolume)};
-  return name_repository(desired, observed, *observed.persistent_volume->found);
+  return name_repository(desired, repository_for(base, *observed.persistent_volume->found));
 }
 
 std::optional<Step> plan_imported_transfer(const LogicalVolume& desired,

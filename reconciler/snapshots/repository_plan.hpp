@@ -8,8 +8,8 @@
 
 namespace lvmd::reconciler {
 
-// The location must exist, and the repository must be within it.
-[[nodiscard]] std::optional<Step> require_location(const SnapshotStatus& now,
+// The location must exist, and status.snapshot must name a repository at its present address.
+[[nodiscard]] std::optional<Step> require_location(const LogicalVolume& desired,
                                                    const SnapshotObserved& observed);
 
 // Stores repository and location of the backup in the object before the backup starts [R-ONLINE-9].

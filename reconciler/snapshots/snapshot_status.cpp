@@ -1,11 +1,15 @@
 #include "reconciler/snapshots/snapshot_status.hpp"
 
+#include <fmt/ranges.h>
+
 #include <chrono>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "lib/api/condition.hpp"
+#include "lib/api/names.hpp"
 #include "lib/api/reason.hpp"
 #include "lib/api/text_limit.hpp"
 #include "lib/base/reason.hpp"
@@ -105,6 +109,14 @@ TransferError error_of(Operation operation, const Transfer& transfer) {
   return error;
 }
 
+// The backups of a host have other IDs, and never have an object.
+std::string listing_of(const std::vector<std::string>& ids) {
+  std::vector<std::string> newest;
+  for (const std::string& id : std::views::reverse(ids))
+    if (is_uuid(id) && newest.size() < kMaxListedBackups) newest.push_back(short_backup_id(id));
+  return fmt::format("{}", fmt::join(newest, ","));
+}
+
 SnapshotStatus ended(SnapshotStatus snapshot, const Transfer& transfer) {
   if (transfer.completion_time) {
     snapshot.completion_time = to_timestamp(*transfer.completion_time);
@@ -114,7 +126,8 @@ SnapshotStatus ended(SnapshotStatus snapshot, const Transfer& transfer) {
   }
   if (transfer.phase == TransferPhase::kSucceeded) {
     snapshot.phase = SnapshotPhase::kSucceeded;
-    snapshot.message.clear();
+    snapshot.message = truncate_text(transfer.index_error);
+    snapshot.listing = listing_of(transfer.backup_ids);
     if (!transfer.snapshot_id.empty()) snapshot.snapshot_id = transfer.snapshot_id;
     return snapshot;
   }

@@ -116,6 +116,27 @@ def test_no_release_deletes_or_recreates_what_volumes_need(cluster: Cluster) -> 
     assert cluster.lasting() == before
 
 
+def test_one_upgrade_turns_backups_on(cluster: Cluster, tmp_path: Path) -> None:
+    """The storage is a hook at first, which the next upgrade adopts."""
+    def storage() -> dict[str, Any]:
+        return cluster.get("snapshotbackupstorage", "minio", "--namespace=lvmd-snapshots")
+
+    installation.install_snapshot_kinds(cluster.plane, paths.CACHE / "go")
+    cluster.install()
+    (tmp_path / "backups.yaml").write_text(documents.block("backup-values"))
+    values = f"--values={tmp_path / 'backups.yaml'}"
+    cluster.upgrade(values)
+    uid = storage()["metadata"]["uid"]
+    assert cluster.get("volumesnapshotclass", "minio")["parameters"]["topolvm.io/snapshotStorageName"] == "minio"
+    assert cluster.get("cronjob", "lvmd-backup-nightly", "--namespace=lvmd-system")
+    assert "--online-snapshots" in cluster.reconciler()["containers"][0]["args"]
+    for verifies in (False, True):
+        cluster.upgrade(values, f"--set=backupStorages.minio.verify={json.dumps(verifies)}")
+        assert (storage()["metadata"]["uid"], storage()["spec"]["verify"]) == (uid, verifies)
+    cluster.uninstall()
+    assert storage()["metadata"]["uid"] == uid
+
+
 def test_an_upgrade_updates_the_crds_and_finds_the_snapshot_api(cluster: Cluster,
                                                                 tmp_path: Path) -> None:
     older = shutil.copytree(helm.CHART, tmp_path / "lvmd")

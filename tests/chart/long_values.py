@@ -199,7 +199,7 @@ def test_the_schedule_of_the_guide(tmp_path: Path) -> None:
     controller = containers(objects)["csi-controller"]
     assert job["image"] == controller["image"]
     assert schedule_in(job) == schedule_in(controller) == {
-        "name": "databases", "selector": "backup=databases", "snapshotClass": "stored",
+        "name": "databases", "selector": "backup=databases", "snapshotClass": "minio",
         "keep": {"hourly": 24, "daily": 7, "weekly": 4}, "maxAge": "2h"}
     assert render(values, "--set=backupSchedules.databases=null") == render()
     for part in ("controller", "snapshots"):

@@ -7,8 +7,7 @@ import json
 import shutil
 
 from tests.e2e.online_snapshots import REPOSITORIES, STORAGE
-from tools.testbed import paths
-from tools.testbed.cluster import installation, objects
+from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.installation import AT_ONCE, THIN
 from tools.testbed.cluster.objects import DEVICE
@@ -75,9 +74,8 @@ class Clusters(RecoveryCase):
             self.create(manifest)
         self.follow_on_node("recover-export")
         self.follow("recover-create")
-        self.fixture.node.write("/root/password", "of the tests")
         self.follow_on_node("recover-export-backups", LOCATION=REPOSITORIES, STORAGE=STORAGE,
-                            CLAIM="default/plain")
+                            CLAIM="default/plain", RESTIC_PASSWORD="of the tests")
         self.follow("recover-create-backups")
         self.run_pod(pod)
         self.assertEqual((self.in_pod(_CHECKSUMS), self.volumes()), (checksums, volumes))
@@ -100,27 +98,6 @@ class Clusters(RecoveryCase):
         self.kubectl("delete", "pods,volumesnapshots,pvc", "--all", "--timeout=170s")
         self.wait_for_volumes({})
         self.assertEqual(len(self.backups("plain")), 1)
-
-    def rebuild_cluster(self) -> None:
-        """The pods of the old cluster still run."""
-        fixture = self.fixture
-        fixture.controller.stop()
-        fixture.plane.restart(shutil.rmtree)
-        fixture.controller.token = installation.install(fixture.plane, paths.CACHE / "go", self.manifests)
-        self.install_storage()
-        self.join(NODE)
-        fixture.controller.start()
-
-    def join(self, name: str) -> None:
-        """Registers the host under this name."""
-        [node] = self.fixture.nodes
-        node.node.shell("systemctl stop kubelet")
-        node.name = name
-        node.start_kubelet()
-        node.wait_until_ready()
-        node.reconciler.stop()
-        node.start_reconciler()
-        self.run_with("--online-snapshots")
 
     def test_the_node_is_renamed(self) -> None:
         """[C-KUBE-3]"""

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
+from tests.e2e.backup_schedule import delete_scheduled_backups
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.csi_controller import NAMESPACE
@@ -43,7 +44,7 @@ class ScheduledBackups(TwoNodesCase):
         claim = self.make_claim(self.name, "128Mi")
         self.kubectl("label", "pvc", claim.name, "backup=databases")
         self.start_postgres(claim)
-        self.addCleanup(self.kubectl, "delete", "volumesnapshots", "--all", "--timeout=300s")
+        self.addCleanup(delete_scheduled_backups, self.fixture.plane)
         self.in_pod("pgbench --initialize --init-steps=dtGp")
         self.in_pod("pgbench --no-vacuum --client 2 --rate 3 --time 86400 >/tmp/pgbench 2>&1 &")
         self.eventually("the claim has no backup", lambda: self.age(claim) == math.inf, str)
@@ -146,7 +147,8 @@ class ScheduledBackups(TwoNodesCase):
                    for uid in uids)
         wanted = {volume["status"]["snapshot"]["snapshotID"] for volume in volumes}
         folder = self.fixture.bucket / "default" / claim.name / "snapshots"
-        self.assertEqual({file.name for file in folder.iterdir()}, wanted)
+        self.eventually(f"the repository has {wanted}",
+                        lambda: {file.name for file in folder.iterdir()} == wanted, str)
         self.eventually("no temporary snapshot is left",
                         lambda: set(self.volumes(self.first)) == {"pool", claim.handle()},
                         lambda: self.volumes(self.first))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import shlex
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -12,9 +13,11 @@ from typing import Any
 
 from tests import documents
 from tests.e2e.online_snapshots import CLASS, REPOSITORIES, SECRET, OnlineSnapshots
-from tools.testbed.cluster import objects
+from tools.testbed import paths
+from tools.testbed.cluster import installation, objects
 from tools.testbed.cluster.claim import Claim
 from tools.testbed.cluster.fixture import VOLUME_GROUP
+from tools.testbed.kube import NODE
 
 from .claim_case import ClaimCase
 
@@ -64,8 +67,11 @@ class RecoveryCase(ClaimCase):
 
     def follow(self, block: str, **variables: str) -> None:
         """Runs a block of the guide with kubectl."""
+        self.run_commands(documents.block(block), **variables)
+
+    def run_commands(self, commands: str, **variables: str) -> None:
         plane = self.fixture.plane
-        subprocess.run(["bash", "-ec", documents.block(block)], cwd=self.directory, check=True,
+        subprocess.run(["bash", "-ec", commands], cwd=self.directory, check=True,
                        timeout=300, env={"PATH": f"{plane.kubectl_program.parent}:{os.defpath}",
                                          "KUBECONFIG": str(plane.kubeconfig), **variables})
 
@@ -73,8 +79,8 @@ class RecoveryCase(ClaimCase):
         """Runs a block of the guide on the node, and fetches the file that it writes."""
         script = documents.block(block).replace("sudo ", "")
         self.fixture.node.shell(
-            "cd /root; " + "".join(f"{key}={shlex.quote(value)}; " for key, value in variables.items())
-            + script)
+            "".join(f"export {key}={shlex.quote(value)}; " for key, value in variables.items())
+            + f"cd /root; {script}")
         name = script.rpartition(">")[2].strip()
         (self.directory / name).write_text(self.fixture.node.shell(f"cat /root/{name}"))
 
@@ -115,3 +121,24 @@ class RecoveryCase(ClaimCase):
         self.kubectl("wait", OBJECTS, claim.volume_name, "--for=condition=RestoreReady",
                      "--timeout=300s")
         return claim
+
+    def rebuild_cluster(self) -> None:
+        """The pods of the old cluster still run."""
+        fixture = self.fixture
+        fixture.controller.stop()
+        fixture.plane.restart(shutil.rmtree)
+        fixture.controller.token = installation.install(fixture.plane, paths.CACHE / "go", self.manifests)
+        self.install_storage()
+        self.join(NODE)
+        fixture.controller.start()
+
+    def join(self, name: str) -> None:
+        """Registers the host under this name."""
+        [node] = self.fixture.nodes
+        node.node.shell("systemctl stop kubelet")
+        node.name = name
+        node.start_kubelet()
+        node.wait_until_ready()
+        node.reconciler.stop()
+        node.start_reconciler()
+        self.run_with("--online-snapshots")

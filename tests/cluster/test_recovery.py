@@ -226,6 +226,18 @@ class PersistentVolumes(RecoveryCase):
         self.assertEqual((volume["metadata"]["name"], volume["spec"]["claimRef"]["name"]),
                          (self.name, self.name))
 
+    def test_two_with_one_handle(self) -> None:
+        """[C-DELETE-3]"""
+        first = self.written_claim("-first")
+        handle = first.handle()
+        self.patch("pv", first.volume_name, spec={"persistentVolumeReclaimPolicy": "Retain"})
+        self.bind(self.name, handle).delete()
+        self.eventually("the deletion is refused or done", lambda: handle not in self.volumes()
+                        or "also has the handle" in self.kubectl("get", "events"), self.volumes)
+        self.assertIn(handle, self.volumes())
+        first.delete()
+        self.kubectl("delete", "pv", first.volume_name)
+
     def test_a_refused_expansion(self) -> None:
         """[C-GROW-3]"""
         claim = self.make_claim(AT_ONCE, "8Mi")

@@ -33,15 +33,17 @@ class BackupSchedule:
             text = helm.run("template", "lvmd", helm.CHART, f"--values={file.name}",
                             "--show-only=templates/backup-schedules.yaml",
                             "--show-only=templates/controller/deployment.yaml")
-        self._objects = {each["kind"]: each for each in yaml.safe_load_all(text) if each}
-        controller = self._objects.pop("Deployment")["spec"]["template"]["spec"]["containers"][0]
+        self._objects = [each for each in yaml.safe_load_all(text) if each]
+        by_kind = {each["kind"]: each for each in self._objects}
+        self._objects.remove(by_kind["Deployment"])
+        controller = by_kind["Deployment"]["spec"]["template"]["spec"]["containers"][0]
         [self.metrics_flag] = [flag for flag in controller["args"] if "schedule" in flag]
-        job = self._objects["CronJob"]["spec"]["jobTemplate"]["spec"]
+        job = by_kind["CronJob"]["spec"]["jobTemplate"]["spec"]
         self.arguments: list[str] = job["template"]["spec"]["containers"][0]["args"]
 
     def apply(self, plane: ControlPlane) -> None:
-        """Applies the CronJob, its account, its rights and its admission policy."""
-        plane.kubectl("apply", "--filename=-", input="\n".join(map(json.dumps, self._objects.values())))
+        """Applies the CronJob, its account, its rights and its admission policies."""
+        plane.kubectl("apply", "--filename=-", input="\n".join(map(json.dumps, self._objects)))
 
     def ages(self, port: int) -> dict[str, float]:
         """The metric of the csi-controller at this port, by NAMESPACE/CLAIM."""
@@ -49,3 +51,11 @@ class BackupSchedule:
             rf'(?m)^lvmd_csi_controller_backup_age_seconds{{schedule="{self.name}",claim="(.*)"}} (\S+)$',
             page(f"http://127.0.0.1:{port}/metrics"))
         return {claim: float(age) for claim, age in found}
+
+
+def delete_scheduled_backups(plane: ControlPlane) -> None:
+    """Deletes all snapshots and their backups."""
+    for name in plane.kubectl("get", "volumesnapshotcontents", "--output=name").split():
+        plane.kubectl("patch", name, "--type=merge", '--patch={"spec":{"deletionPolicy":"Delete"}}')
+    for kind in ("volumesnapshots", "volumesnapshotcontents"):
+        plane.kubectl("delete", kind, "--all", "--timeout=300s")

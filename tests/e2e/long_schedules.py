@@ -27,6 +27,7 @@ from .test_csi_rights import page
 
 _SECONDS = 240.0
 _SNAPSHOTS = "/apis/snapshot.storage.k8s.io/v1"
+_CONTENTS = f"{_SNAPSHOTS}/volumesnapshotcontents"
 _REFUSAL = "a schedule may create and delete only snapshots of claims"
 
 
@@ -90,10 +91,11 @@ class Schedules(unittest.TestCase):
         self.plane.kubectl("create", "namespace", self.namespace)
         self.configure()
         self.claim("data")
+        self.call("POST", "/api/v1/nodes", {"metadata": {"name": self.namespace}})
 
     def configure(self, **values: Any) -> None:
         self.schedule = BackupSchedule("nightly", **{
-            "snapshotClass": "stored", "keep": {"last": 2},
+            "snapshotClass": "stored", "keep": {"last": 2}, "namespaces": [self.namespace],
             "claimLabels": {"backup": self.namespace}, **values})
 
     def call(self, method: str, path: str, body: dict[str, Any] | None = None) -> None:
@@ -103,29 +105,52 @@ class Schedules(unittest.TestCase):
     def claim(self, name: str, phase: str = "Bound", label: str = "", namespace: str = "") -> str:
         """Returns its path."""
         path = f"/api/v1/namespaces/{namespace or self.namespace}/persistentvolumeclaims"
-        self.call("POST", path, objects.claim(name, "thick", "1Gi") | {
+        claim = objects.claim(name, "thick", "1Gi")
+        claim["spec"]["volumeName"] = "pv" if name == "data" else name[:9]
+        self.call("POST", path, claim | {
             "metadata": {"name": name, "labels": {"backup": label or self.namespace}}})
         self.call("PATCH", f"{path}/{name}/status", {"status": {"phase": phase}})
         return f"{path}/{name}"
 
     def snapshot(self, name: str, schedule: str = "nightly", claim: str = "data",
-                 ready: bool = True) -> None:
+                 ready: bool = True, snapshot_class: str = "stored") -> None:
         """Without a `schedule`, it is made by hand."""
-        self.call("POST", self.path, objects.snapshot(name, claim) | {
+        self.call("POST", self.path, objects.snapshot(name, claim, snapshot_class) | {
             "metadata": {"name": name, "labels": {LABEL: schedule} if schedule else {}}})
-        self.set_status(name, readyToUse=ready)
+        if snapshot_class != "stored":
+            self.set_status(name, readyToUse=True)
+        elif ready:
+            self.store(name)
 
     def set_status(self, name: str, **status: Any) -> None:
         self.call("PATCH", f"{self.path}/{name}/status", {"status": status})
 
-    def fail_backup(self, name: str, transient: bool = False) -> None:
-        """Reports that in the snapshot's LogicalVolume."""
-        volume = LogicalVolume(self.plane, f"snapshot-{self.snapshots()[name]['metadata']['uid']}")
+    def report(self, name: str, **backup: Any) -> None:
+        """Creates the content and the LogicalVolume of the snapshot, and reports on its backup."""
+        uid = self.snapshots()[name]["metadata"]["uid"]
+        volume = LogicalVolume(self.plane, f"snapshot-{uid}")
         if not volume.read():
-            volume.create({"nodeName": "node", "size": "1Gi"})
+            self.call("POST", _CONTENTS, {
+                "apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshotContent",
+                "metadata": {"name": f"snapcontent-{uid}"},
+                "spec": {"driver": GROUP, "deletionPolicy": "Delete", "source": {"volumeHandle": "h"},
+                         "volumeSnapshotRef": {"namespace": self.namespace, "name": name, "uid": uid}}})
+            volume.create({"nodeName": self.namespace, "size": "1Gi", "source": "pv", "accessType": "ro"})
         self.call("PATCH", f"/apis/{GROUP}/v1/logicalvolumes/{volume.name}/status", {"status": {
-            "snapshot": {"operation": "Backup", "phase": "Failed", "attempts": 1,
-                         "message": "the store is full", "error": {"transient": transient}}}})
+            "snapshot": {"operation": "Backup", "version": "lvmd.v1", "attempts": 1, **backup}}})
+
+    def store(self, name: str) -> None:
+        self.report(name, phase="Succeeded", repository="/srv/shop/data", snapshotID="1", backupID="2")
+        self.set_status(name, readyToUse=True)
+
+    def fail_backup(self, name: str, transient: bool = False) -> None:
+        self.report(name, phase="Failed", message="the store is full", error={"transient": transient})
+
+    def contents(self) -> dict[str, dict[str, Any]]:
+        """By the name of the snapshot."""
+        return {each["spec"]["volumeSnapshotRef"]["name"]: each
+                for each in (self.plane.read(_CONTENTS) or {})["items"]
+                if each["spec"]["volumeSnapshotRef"]["namespace"] == self.namespace}
 
     def snapshots(self) -> dict[str, dict[str, Any]]:
         return {each["metadata"]["name"]: each for each in (self.plane.read(self.path) or {})["items"]}
@@ -139,7 +164,7 @@ class Schedules(unittest.TestCase):
     def back_up(self, name: str) -> None:
         """A job that creates this snapshot, which succeeds."""
         job = self.job(creates=name)
-        self.set_status(name, readyToUse=True)
+        self.store(name)
         job.end()
 
     def test_selection(self) -> None:
@@ -148,13 +173,12 @@ class Schedules(unittest.TestCase):
         self.claim("other", label="other")
         self.call("DELETE", self.claim("deleted"))  # Its finalizer keeps it.
         self.claim("elsewhere", namespace="default")
-        self.configure(namespaces=[self.namespace])
         self.back_up("data-nightly-1")
         [made] = (self.plane.read(f"{_SNAPSHOTS}/namespaces/default/volumesnapshots") or {})[
             "items"] + list(self.snapshots().values())
         self.assertEqual((made["metadata"]["labels"], made["spec"]), (
             {LABEL: "nightly"}, objects.snapshot("", "data", "stored")["spec"]))
-        self.configure()
+        self.configure(namespaces=[])
         self.job(creates="elsewhere-nightly-1")
 
     def test_no_claim(self) -> None:
@@ -192,7 +216,7 @@ class Schedules(unittest.TestCase):
         self.fail_backup("data-nightly-1", transient=True)
         self.assertIn("skipped", self.job().end())
         self.assertEqual(set(self.snapshots()), {"data-nightly-1"})
-        self.set_status("data-nightly-1", readyToUse=True)
+        self.store("data-nightly-1")
         self.back_up("data-nightly-2")
 
     def test_concurrent_jobs(self) -> None:
@@ -205,7 +229,7 @@ class Schedules(unittest.TestCase):
         wait(lambda: len(self.snapshots()) >= len(claims)
              and all(job.log() or job.process.poll() is not None for job in jobs), self.snapshots)
         for name in claims:
-            self.set_status(f"{name}-nightly-1", readyToUse=True)
+            self.store(f"{name}-nightly-1")
         self.assertEqual("".join(job.end() for job in jobs).count(": created "), len(claims))
         self.assertEqual(set(self.snapshots()), {f"{name}-nightly-1" for name in claims})
 
@@ -225,7 +249,7 @@ class Schedules(unittest.TestCase):
         other = self.claim("other")
         job = self.job(creates="other-nightly-1")
         self.fail_backup("data-nightly-2")
-        self.set_status("other-nightly-1", readyToUse=True)
+        self.store("other-nightly-1")
         log = job.end(1)
         self.assertIn("the store is full", log)
         self.assertIn("other-nightly-1 is complete", log)
@@ -273,10 +297,50 @@ class Schedules(unittest.TestCase):
         self.job().end()
         self.assertEqual(set(self.snapshots()),
                          {*others, "data-nightly-9", "data-nightly-10", "data-nightly-11"})
-        self.set_status("data-nightly-11", readyToUse=True)
+        self.store("data-nightly-11")
         self.configure(keep={"weekly": 1})
         self.back_up("data-nightly-12")
         self.assertEqual(set(self.snapshots()), {*others, "data-nightly-12"})
+        self.assertEqual(set(self.contents()), set(self.snapshots()))
+
+    def test_local_snapshots_with_the_label(self) -> None:
+        """[C-SCHED-2]"""
+        for number in (1, 2, 3, 4):
+            self.snapshot(f"data-nightly-{number}", snapshot_class="stored" if number < 3 else "on-the-node")
+        job = self.job(creates="data-nightly-5")
+        self.fail_backup("data-nightly-5")
+        job.end(1)
+        self.assertEqual(len(self.snapshots()), 5)
+
+    def test_a_dead_node(self) -> None:
+        """The content stays, because the store may have the whole backup. [C-SCHED-8]"""
+        self.snapshot("data-nightly-1", ready=False)
+        self.report("data-nightly-1", phase="Running")
+        self.call("PATCH", f"/api/v1/nodes/{self.namespace}/status", {"status": {"conditions": [
+            {"type": "Ready", "status": "Unknown", "lastTransitionTime": "2020-01-01T00:00:00Z"}]}})
+        for _ in range(2):
+            self.assertIn(f"node {self.namespace} is down", self.job().end(1))
+            self.assertEqual((set(self.snapshots()), set(self.contents())), (set(), {"data-nightly-1"}))
+
+    def test_rights_on_contents(self) -> None:
+        """[C-SCHED-5]"""
+        def ask(name: str, patch: dict[str, Any] | None = None) -> int:
+            path = f"{_CONTENTS}/{self.contents()[name]['metadata']['name']}?dryRun=All"
+            return self.plane.call("PATCH" if patch else "DELETE", path, self.token, patch).status
+
+        for name in ("of-a-user", "data-nightly-1"):
+            self.snapshot(name)
+        self.call("PATCH", f"{_CONTENTS}/{self.contents()['of-a-user']['metadata']['name']}",
+                  {"spec": {"deletionPolicy": "Retain"}})
+        self.snapshot("by-hand", schedule="")
+        self.configure(keep={"last": 9})
+        self.back_up("data-nightly-2")
+        delete = {"spec": {"deletionPolicy": "Delete"}}
+        own = {"metadata": {"annotations": {"lvmd.io/retained-by-schedule": "true"}}}
+        self.assertEqual([ask("data-nightly-1", delete), ask("data-nightly-1")], [200, 200])
+        self.assertEqual({ask("of-a-user"), ask("of-a-user", delete), ask("of-a-user", own), ask("by-hand"),
+                          ask("data-nightly-1", {"spec": {"volumeSnapshotClassName": "other"}}),
+                          ask("data-nightly-1", {"metadata": {"finalizers": ["example.com/a"]}})}, {403})
 
     def test_a_claim_with_a_former_name(self) -> None:
         """[C-SCHED-2]"""
@@ -303,7 +367,7 @@ class Schedules(unittest.TestCase):
             self.assertEqual((answer.status, _REFUSAL in answer.message), (403, True), answer)
         for method, path in (
                 ("PATCH", f"{self.path}/by-hand"), ("DELETE", self.path), ("GET", "/api/v1/secrets"),
-                ("DELETE", f"{_SNAPSHOTS}/volumesnapshotcontents/any"),
+                ("DELETE", _CONTENTS),
                 ("DELETE", f"/api/v1/namespaces/{self.namespace}/persistentvolumeclaims/data"),
                 ("PATCH", f"/apis/{GROUP}/v1/logicalvolumes/any")):
             self.assertIn(f'{ACCOUNT}" cannot', ask(method, path).message)
@@ -329,7 +393,7 @@ class Schedules(unittest.TestCase):
         self.assertEqual(ages, {never: math.inf})
         self.assertIn('lvmd_csi_controller_backup_max_age_seconds{schedule="nightly"} 5400\n',
                       page(f"http://127.0.0.1:{port}/metrics"))
-        self.set_status("never-nightly-1", readyToUse=True)
+        self.store("never-nightly-1")
         wait(lambda: self.schedule.ages(port)[never] < math.inf, controller.log)
         controller.process.terminate()
         controller.end()

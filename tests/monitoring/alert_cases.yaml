@@ -324,6 +324,25 @@ tests:
               runbook_url: docs/operations/runbook.md#lvmdbackupoverdue
       - {alertname: LvmdBackupOverdue, eval_time: 30m, exp_alerts: []}
 
+  - name: a repository has lost backups
+    interval: 1m
+    input_series:
+      - series: lvmd_csi_controller_backup_problems{schedule="hourly", claim="shop/data", problem="lost", pod="a"}
+        values: 2x15
+      - series: lvmd_csi_controller_backup_problems{schedule="hourly", claim="shop/data", problem="lost", pod="b"}
+        values: 2x15
+    alert_rule_test:
+      - {alertname: LvmdBackupStoreDiffers, eval_time: 14m, exp_alerts: []}
+      - alertname: LvmdBackupStoreDiffers
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {schedule: hourly, claim: shop/data, problem: lost, severity: warning}
+            exp_annotations:
+              summary: The store does not have the backups that the cluster expects.
+              description: >-
+                2 backups of shop/data are lost. Read the log of the last job of the schedule hourly.
+              runbook_url: docs/operations/runbook.md#lvmdbackupstorediffers
+
   - name: lvmd is stopped
     interval: 1m
     input_series:

@@ -37,7 +37,8 @@ StepResult<void> CreationLock::pause(int seconds) {
 
 StepResult<void> CreationLock::lock_host() {
   // One lock serves all remote repositories, because a location has several spellings.
-  const std::string path{is_local(job_.repository().location()) ? kRepositoryPath : kCachePath};
+  const std::string path{
+      is_local(job_.repository().location()) ? std::string_view{files_.location()} : kCachePath};
   file_.reset(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   while (::flock(file_.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) break;
@@ -51,6 +52,7 @@ std::string CreationLock::url() const {
   base.erase(0, base.find_first_not_of('/', base.find(':') + 1));
   if (!base.contains("://")) base.insert(0, "https://");
   if (!base.ends_with('/')) base += '/';
+  if (name_.empty()) return base + "?create=true";
   // A REST server accepts only restic's own files. This one looks like an unused pack.
   return base + (is_s3() ? name_ : "data/" + sha256_text(name_));
 }
@@ -138,6 +140,11 @@ StepResult<bool> CreationLock::acquire(const std::function<StepResult<bool>()>& 
       fmt::format(
           "{} creations of repository {} were interrupted: delete what they have left there",
           kNames, job_.repository().location()));
+}
+
+bool CreationLock::is_path_refused() {
+  constexpr int kHttpNotFound = 404;
+  return job_.repository().location().starts_with("rest:") && send("POST").status == kHttpNotFound;
 }
 
 void CreationLock::release() {

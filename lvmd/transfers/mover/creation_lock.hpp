@@ -26,6 +26,10 @@ class CreationLock {
   // Deletes the object, if the store permits it. The destructor releases the file lock.
   void release();
 
+  // Asks a REST server for the empty directories of the repository, and returns true if it serves
+  // no such path. Nothing else tells that from a missing repository. Call it instead of acquire().
+  [[nodiscard]] bool is_path_refused();
+
  private:
   struct Response {
     // 0 if there was none.

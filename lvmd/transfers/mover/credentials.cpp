@@ -115,6 +115,7 @@ std::string aws_credentials_file(const v1::Credentials& credentials) {
 Result<SecretFiles> SecretFiles::make(std::string_view location, const v1::Repository& repository,
                                       const v1::Credentials& credentials) {
   SecretFiles files;
+  files.location_ = location;
   const auto store = [](std::optional<UniqueFd>& into, std::string_view content) -> Status {
     if (content.empty()) return {};
     ASSIGN_OR_RETURN(into, secret_file(content));

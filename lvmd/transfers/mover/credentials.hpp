@@ -50,6 +50,8 @@ class SecretFiles {
                                                 const v1::Repository& repository,
                                                 const v1::Credentials& credentials);
 
+  // The `location` of make().
+  [[nodiscard]] const std::string& location() const { return location_; }
   // These return paths such as "/proc/self/fd/7", or nullopt if the file is not needed.
   [[nodiscard]] std::string repository_file() const { return path(*repository_); }
   [[nodiscard]] std::string password_file() const { return path(*password_); }
@@ -60,6 +62,7 @@ class SecretFiles {
  private:
   [[nodiscard]] static std::string path(const UniqueFd& fd);
 
+  std::string location_;
   std::optional<UniqueFd> repository_;
   std::optional<UniqueFd> password_;
   std::optional<UniqueFd> aws_;

@@ -3,6 +3,7 @@ mover_deps = [
   content_dep,
   ipc_dep,
   mount_table_dep,
+  restic_dep,
   transfer_records_dep,
   json_dep,
 ]

@@ -109,9 +109,10 @@ StepResult<bool> enter(const internal::MoverJob& job, const Source& source,
                    .tmpfs_size_bytes = tmpfs_size_bytes(job),
                    .device_path = source.volume.path};
   if (local) {
-    auto directory = open_local_repository(
-        location, {job.settings().local_roots().begin(), job.settings().local_roots().end()},
-        /*create=*/job.operation() == v1::OPERATION_BACKUP);
+    const std::vector<std::string> roots{job.settings().local_roots().begin(),
+                                         job.settings().local_roots().end()};
+    auto directory = open_local_repository(location, roots,
+                                           /*create=*/job.operation() == v1::OPERATION_BACKUP);
     if (!directory && directory.error().code == Code::kNotFound) return false;
     if (!directory)
       return failed(supervision.code(),
@@ -119,6 +120,10 @@ StepResult<bool> enter(const internal::MoverJob& job, const Source& source,
                                                                       : cause::kMoverFailed,
                     directory.error().message);
     plan.repository = std::move(*directory);
+    // Without this directory, only the update of the index fails.
+    if (!job.index_path().empty())
+      if (auto index = open_local_repository(index_location(job), roots, /*create=*/true))
+        plan.index = std::move(*index);
   }
   if (auto entered = enter_sandbox(plan); !entered)
     return mover_failed(supervision, entered.error());
@@ -149,10 +154,13 @@ StepResult<void> do_operation(const internal::MoverJob& job, Supervision& superv
   Restic restic{job, *files, supervision};
   const Task task{
       .job = job, .restic = restic, .volume = source.volume, .contents = source.contents};
-  if (job.operation() == v1::OPERATION_BACKUP) return back_up(task);
+  if (job.operation() == v1::OPERATION_BACKUP) {
+    RETURN_IF_ERROR(back_up(task));
+    return job.index_path().empty() ? StepResult<void>{} : index_backup(task);
+  }
   if (job.operation() == v1::OPERATION_RESTORE) return restore(task);
   if (job.operation() == v1::OPERATION_DELETE) return delete_backup(task);
-  return inspects_backups(job) ? inspect_backups(task) : check_repository_access(task);
+  return inspects_backups(job) ? inspect_backups(task) : check_repository_access(task, *files);
 }
 
 // Closes the volume before it returns, because a client removes it as soon as it sees the result.

@@ -8,19 +8,83 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
 
+#include "lib/base/log.hpp"
+#include "lvmd/transfers/mover/creation_lock.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
 #include "lvmd/transfers/mover/task.hpp"
+#include "lvmd/transfers/record/location.hpp"
 
 namespace lvmd::transfers::mover {
 
-StepResult<void> check_repository_access(const Task& task) {
+namespace {
+
+StepResult<void> list_backups(const Task& task) {
+  ASSIGN_OR_RETURN(const auto snapshots, task.restic.snapshots_of(task.job.backup_id()));
+  for (const Snapshot& snapshot : std::views::reverse(snapshots))
+    *task.transfer().add_backups() = restic::to_backup(snapshot.id, snapshot.time, snapshot.tags);
+  return {};
+}
+
+// Entries are never removed, so this needs no exclusive lock, and works in an append-only store.
+StepResult<void> update_index(const Task& task) {
+  internal::MoverJob job = task.job;
+  job.mutable_repository()->set_location(index_location(job));
+  const std::string_view location = job.repository().location();
+  const auto files = SecretFiles::make(is_local(location) ? kIndexMountPath : location,
+                                       job.repository(), job.credentials());
+  if (!files) return failed(code::kBackup, cause::kMoverFailed, files.error().message);
+  Restic index{job, *files, task.supervision()};
+  ASSIGN_OR_RETURN(const bool exists, index.open());
+  if (!exists) RETURN_IF_ERROR(index.create_repository());
+  task.record().step("indexing");
+  ASSIGN_OR_RETURN(const auto text,
+                   index.output_of({.name = "snapshots",
+                                    .command = index.commands().index_entries(job.index_path())}));
+  const auto entries = parse_snapshots(text.value_or("")).value_or(std::vector<Snapshot>{});
+  const auto newest = std::ranges::max_element(entries, {}, &Snapshot::time);
+  if (newest != entries.end() &&
+      restic::tag_value(newest->tags, restic::kEntryTag) == job.index_entry())
+    return {};
+  return index.run(
+      {.name = "backup",
+       .command = index.commands().add_index_entry(job.index_path(), job.index_entry()),
+       .input = [line = job.index_path() + "\n"]() mutable {
+         return StepResult<std::string>{std::exchange(line, {})};
+       }});
+}
+
+}  // namespace
+
+std::string index_location(const internal::MoverJob& job) {
+  const std::string& location = job.repository().location();
+  return fmt::format("{}{}", location.substr(0, location.size() - job.index_path().size()),
+                     restic::kIndexPath);
+}
+
+StepResult<void> index_backup(const Task& task) {
+  auto done = list_backups(task);
+  if (done) done = update_index(task);
+  if (done || done.error().cancelled) return done;
+  task.transfer().set_index_error(Redactor{task.job.credentials()}(
+      "the backup is complete, but the catalog may lack it: " + done.error().error.message()));
+  log::warning(task.transfer().index_error());
+  return {};
+}
+
+StepResult<void> check_repository_access(const Task& task, const SecretFiles& files) {
   ASSIGN_OR_RETURN(const auto there, task.restic.open());
+  if (!there && CreationLock{task.job, files, task.supervision()}.is_path_refused())
+    return failed(task.supervision().code(), cause::kRepositoryNotFound,
+                  fmt::format("the server serves no repository at {}: restic's REST server has at "
+                              "most two levels of directories, so use a shorter path",
+                              task.job.repository().location()));
   if (there || !task.job.repository().options().contains("s3.region")) return {};
   // With a region, restic sends a HEAD request for its config file, and the response does not
   // reveal a missing bucket. Without one, it first requests the bucket's region, which does.
@@ -71,23 +135,7 @@ StepResult<void> inspect_backups(const Task& task) {
     ASSIGN_OR_RETURN(const auto snapshot, find_snapshot(task));
     return verify_backup(task, snapshot);
   }
-  ASSIGN_OR_RETURN(auto snapshots, task.restic.snapshots_of(task.job.backup_id()));
-  std::ranges::reverse(snapshots);
-  for (const Snapshot& snapshot : snapshots) {
-    const SnapshotTags tags = parse_tags(snapshot.tags);
-    v1::Backup& backup = *task.transfer().add_backups();
-    backup.set_id(tags.backup_id);
-    backup.set_snapshot_id(snapshot.id);
-    backup.set_time(snapshot.time);
-    backup.set_size_bytes(tags.size_bytes);
-    backup.set_mode(tags.mode);
-    backup.set_fs_type(tags.fs_type);
-    backup.set_block_volume(tags.block_volume);
-    backup.set_encrypted(tags.encrypted);
-    backup.set_schedule(tags.schedule);
-    backup.set_source(tags.source);
-  }
-  return {};
+  return list_backups(task);
 }
 
 StepResult<void> delete_backup(const Task& task) {

@@ -241,7 +241,7 @@ StepResult<void> Restic::create_repository() {
   CreationLock lock{job_, files_, supervision_};
   ASSIGN_OR_RETURN(const bool is_held, lock.acquire([this] { return open(); }));
   if (!is_held) return {};
-  if (is_local(job_.repository().location())) remove_key_of_interrupted_creation(kRepositoryPath);
+  if (is_local(job_.repository().location())) remove_key_of_interrupted_creation(files_.location());
   auto created = initialize();
   lock.release();
   return created;

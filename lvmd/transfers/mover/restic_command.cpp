@@ -41,65 +41,8 @@ namespace {
 
 // How long to wait for other processes' locks. Our stale ones are already removed [P-XFER-13].
 constexpr std::string_view kLockTimeout = "--retry-lock=5m";
-constexpr std::string_view kTag = "lvmd.v1";
-constexpr std::string_view kBackupTag = "lvmd.v1.backup=";
-constexpr std::string_view kModeTag = "lvmd.v1.mode=";
-constexpr std::string_view kFsTag = "lvmd.v1.fs=";
-constexpr std::string_view kSizeTag = "lvmd.v1.size=";
-constexpr std::string_view kAllocatedTag = "lvmd.v1.allocated=";
-constexpr std::string_view kScheduleTag = "lvmd.v1.schedule=";
-constexpr std::string_view kSourceTag = "lvmd.v1.source=";
-constexpr std::string_view kOriginTag = "lvmd.v1.origin=";
-constexpr std::string_view kEncryptedTag = "lvmd.v1.encryption=luks2";
-constexpr std::string_view kBlockVolumeTag = "lvmd.v1.volume-mode=block";
-constexpr std::string_view kFiles = "files";
-constexpr std::string_view kBlocks = "blocks";
 
 }  // namespace
-
-std::string backup_tag(std::string_view backup_id) {
-  return fmt::format("{}{}", kBackupTag, backup_id);
-}
-
-std::vector<std::string> to_tags(const SnapshotTags& tags) {
-  std::vector<std::string> strings{
-      std::string{kTag}, backup_tag(tags.backup_id),
-      fmt::format("{}{}", kModeTag, tags.mode == v1::MODE_BLOCKS ? kBlocks : kFiles),
-      fmt::format("{}{}", kSizeTag, tags.size_bytes)};
-  if (!tags.fs_type.empty()) strings.push_back(fmt::format("{}{}", kFsTag, tags.fs_type));
-  if (tags.allocated_bytes != 0)
-    strings.push_back(fmt::format("{}{}", kAllocatedTag, tags.allocated_bytes));
-  if (!tags.schedule.empty()) strings.push_back(fmt::format("{}{}", kScheduleTag, tags.schedule));
-  if (!tags.source.empty()) strings.push_back(fmt::format("{}{}", kSourceTag, tags.source));
-  if (!tags.origin_id.empty()) strings.push_back(fmt::format("{}{}", kOriginTag, tags.origin_id));
-  if (tags.block_volume) strings.emplace_back(kBlockVolumeTag);
-  if (tags.encrypted) strings.emplace_back(kEncryptedTag);
-  return strings;
-}
-
-SnapshotTags parse_tags(const std::vector<std::string>& strings) {
-  SnapshotTags tags;
-  tags.mode = v1::MODE_AUTO;
-  for (const std::string& string : strings) {
-    const auto value = [&string](std::string_view tag) {
-      return std::string_view{string}.substr(tag.size());
-    };
-    if (string.starts_with(kBackupTag)) tags.backup_id = value(kBackupTag);
-    if (string.starts_with(kModeTag) && value(kModeTag) == kFiles) tags.mode = v1::MODE_FILES;
-    if (string.starts_with(kModeTag) && value(kModeTag) == kBlocks) tags.mode = v1::MODE_BLOCKS;
-    if (string.starts_with(kFsTag)) tags.fs_type = value(kFsTag);
-    if (string.starts_with(kScheduleTag)) tags.schedule = value(kScheduleTag);
-    if (string.starts_with(kSourceTag)) tags.source = value(kSourceTag);
-    if (string.starts_with(kOriginTag)) tags.origin_id = value(kOriginTag);
-    if (string == kBlockVolumeTag) tags.block_volume = true;
-    if (string == kEncryptedTag) tags.encrypted = true;
-    if (string.starts_with(kAllocatedTag))
-      tags.allocated_bytes = parse_number<std::uint64_t>(value(kAllocatedTag)).value_or(0);
-    if (string.starts_with(kSizeTag))
-      tags.size_bytes = parse_number<std::uint64_t>(value(kSizeTag)).value_or(0);
-  }
-  return tags;
-}
 
 ResticCommands::ResticCommands(const internal::MoverJob& job, const SecretFiles& files)
     : common_{std::string{kResticPath},
@@ -154,12 +97,22 @@ CommandLine ResticCommands::read_lock(std::string_view id) const {
 
 CommandLine ResticCommands::snapshots_of(std::string_view backup_id,
                                          std::string_view origin_id) const {
-  CommandLine line =
-      command({"--no-lock", "snapshots",
-               "--tag=" + (backup_id.empty() ? std::string{kTag} : backup_tag(backup_id))});
+  CommandLine line = command(
+      {"--no-lock", "snapshots",
+       "--tag=" + (backup_id.empty() ? std::string{restic::kTag} : restic::backup_tag(backup_id))});
   if (!origin_id.empty())
-    line.arguments.push_back(fmt::format("--tag={}{}", kOriginTag, origin_id));
+    line.arguments.push_back(fmt::format("--tag={}{}", restic::kOriginTag, origin_id));
   return line;
+}
+
+CommandLine ResticCommands::index_entries(std::string_view path) const {
+  return command({"--no-lock", "snapshots", fmt::format("--tag={}{}", restic::kPathTag, path)});
+}
+
+CommandLine ResticCommands::add_index_entry(std::string_view path, std::string_view entry) const {
+  return command({std::string{kLockTimeout}, "backup", "--host=lvmd", "--stdin",
+                  "--stdin-filename=entry", fmt::format("--tag={}{}", restic::kPathTag, path),
+                  fmt::format("--tag={}{}", restic::kEntryTag, entry)});
 }
 
 CommandLine ResticCommands::snapshot(std::string_view snapshot_id) const {

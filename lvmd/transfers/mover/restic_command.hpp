@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "internal/transfer.pb.h"
+#include "lib/restic/tags.hpp"
 #include "lvmd/transfers/mover/credentials.hpp"
 
 namespace lvmd::transfers::mover {
@@ -22,37 +23,15 @@ struct CommandLine {
   std::vector<std::string> environment;
 };
 
-// The properties of a volume that lvmd stores as tags of the restic snapshot [P-XFER-8].
-struct SnapshotTags {
-  std::string backup_id;
-  v1::Mode mode = v1::MODE_FILES;
-  // May be empty in mode BLOCKS, if the type is unknown.
-  std::string fs_type;
-  std::uint64_t size_bytes = 0;
-  bool block_volume = false;
-  // The backup has the LUKS header and ciphertext, and `size_bytes` includes the header.
-  bool encrypted = false;
-  // The bytes that a backup of blocks has read, for the progress of a restore. 0 if unknown.
-  std::uint64_t allocated_bytes = 0;
-  // As in the request.
-  std::string schedule{};
-  std::string source{};
-  // VolumeDevice.origin_id. Only a backup of files has it.
-  std::string origin_id{};
-
-  friend bool operator==(const SnapshotTags&, const SnapshotTags&) = default;
-};
-
-// Returns "lvmd.v1.backup=<id>".
-[[nodiscard]] std::string backup_tag(std::string_view backup_id);
-[[nodiscard]] std::vector<std::string> to_tags(const SnapshotTags& tags);
-// Ignores unknown tags. A property without a tag keeps its default, but the mode becomes AUTO.
-[[nodiscard]] SnapshotTags parse_tags(const std::vector<std::string>& strings);
+using restic::parse_tags;
+using restic::SnapshotTags;
+using restic::to_tags;
 
 // Paths in the mover's mount namespace. The volume always has the same path, so that restic
 // recognises unchanged files.
 inline constexpr std::string_view kVolumePath = "/volume";
 inline constexpr std::string_view kRepositoryPath = "/repository";
+inline constexpr std::string_view kIndexMountPath = "/index";
 inline constexpr std::string_view kCachePath = "/cache";
 inline constexpr std::string_view kTemporaryPath = "/tmp";
 inline constexpr std::string_view kResticPath = "/restic";
@@ -73,8 +52,11 @@ class ResticCommands {
   [[nodiscard]] CommandLine snapshots_of(std::string_view backup_id,
                                          std::string_view origin_id = {}) const;
   [[nodiscard]] CommandLine snapshot(std::string_view snapshot_id) const;
+  [[nodiscard]] CommandLine index_entries(std::string_view path) const;
 
   [[nodiscard]] CommandLine init() const;
+  // Stores the standard input in a snapshot whose tags have the arguments.
+  [[nodiscard]] CommandLine add_index_entry(std::string_view path, std::string_view entry) const;
   [[nodiscard]] CommandLine unlock() const;
   // Skips the files whose inode, size and times are as in the snapshot `parent_id`, which must be
   // of the same volume. Without one, reads all files [P-XFER-8].

@@ -107,6 +107,7 @@ Status build_root(const SandboxPlan& plan, const UniqueFd& cache) {
   RETURN_IF_ERROR(bind_mount_fd(cache, kCachePath));
   if (plan.tmpfs_size_bytes > 0) RETURN_IF_ERROR(make_temporary_directory(plan.tmpfs_size_bytes));
   if (plan.repository) RETURN_IF_ERROR(bind_mount_fd(plan.repository, kRepositoryPath));
+  if (plan.index) RETURN_IF_ERROR(bind_mount_fd(plan.index, kIndexMountPath));
   std::error_code error;
   fs::create_directory(staged(kVolumePath), error);
   if (error) return fail(Code::kInternal, "{}: {}", kVolumePath, error.message());

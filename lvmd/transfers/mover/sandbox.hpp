@@ -6,7 +6,7 @@
 //   /dev                   null zero full random urandom, and `volume` (the volume's device)
 //   /cache                 restic's cache             /repository a local repository
 //   /tmp                   restic's temporary files (a tmpfs); omitted if they go to /cache
-//   /volume                mount point of the volume
+//   /volume                mount point of the volume  /index      its index
 //
 // The directory of the transfer records is not mounted. The mover keeps a descriptor for it.
 #pragma once
@@ -37,6 +37,8 @@ struct SandboxPlan {
   std::string device_path;
   // The open directory of a local repository. Unset for a remote repository.
   UniqueFd repository{};
+  // The same for its index, if a backup updates one.
+  UniqueFd index{};
 };
 
 // Protects the secrets of the whole process: disables core dumps and tracing by other processes,

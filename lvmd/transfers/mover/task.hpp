@@ -32,7 +32,13 @@ struct Task {
 // Deletes a backup [P-XFER-11].
 [[nodiscard]] StepResult<void> delete_backup(const Task& task);
 // Checks access to the storage backend and the repository [P-XFER-20].
-[[nodiscard]] StepResult<void> check_repository_access(const Task& task);
+[[nodiscard]] StepResult<void> check_repository_access(const Task& task, const SecretFiles& files);
+
+// Lists the repository after a backup, and adds it to the index. Fails only if it is cancelled,
+// because the backup is complete [P-XFER-33].
+[[nodiscard]] StepResult<void> index_backup(const Task& task);
+// Returns the location of that index.
+[[nodiscard]] std::string index_location(const internal::MoverJob& job);
 
 // True if the job is a check that lists or verifies backups, and so needs the repository.
 [[nodiscard]] inline bool inspects_backups(const internal::MoverJob& job) {

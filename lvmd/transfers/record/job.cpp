@@ -100,6 +100,25 @@ Status check_stream(const v1::Stream& stream) {
   return stream.base().empty() ? Status{} : model::check_lv_name("stream.base", stream.base());
 }
 
+// Both values become tags, which restic reads like a line of CSV.
+Status check_index(const internal::MoverJob& job) {
+  constexpr std::size_t kMaxEntry = 16000;
+  const auto is_plain = [](char c) { return c > ' ' && c < '\x7f' && c != ',' && c != '"'; };
+  const std::string& path = job.index_path();
+  const std::string& location = job.repository().location();
+  if (path.empty()) return {};
+  if (!std::ranges::all_of(path, is_plain) || !location.ends_with("/" + path) ||
+      !check_location("", location.substr(0, location.size() - path.size()) + "index"))
+    return fail(Code::kInvalidArgument,
+                "index_path must be the end of repository.location, after a slash");
+  if (job.index_entry().size() > kMaxEntry || !std::ranges::all_of(job.index_entry(), is_plain))
+    return fail(Code::kInvalidArgument,
+                "index_entry must have at most {} printable ASCII characters other than spaces, "
+                "commas and quotes",
+                kMaxEntry);
+  return {};
+}
+
 bool is_snapshot_id(std::string_view id) {
   return id.size() >= 8 && id.size() <= kSnapshotIdLength && std::ranges::all_of(id, [](char c) {
            return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
@@ -157,6 +176,7 @@ Status check_job(const internal::MoverJob& job) {
   if (!job.schedule().empty())
     RETURN_IF_ERROR(model::check_transfer_id("schedule", job.schedule()));
   if (!job.source().empty()) RETURN_IF_ERROR(model::check_lvm_tag("source", job.source()));
+  RETURN_IF_ERROR(check_index(job));
   RETURN_IF_ERROR(check_credentials(job.credentials(), job.repository().location()));
   if (job.operation() == v1::OPERATION_RESTORE) RETURN_IF_ERROR(check_restore(job));
   if (job.operation() == v1::OPERATION_DELETE ||

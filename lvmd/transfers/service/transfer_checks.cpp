@@ -99,6 +99,8 @@ Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
   internal::MoverJob job = job_of(v1::OPERATION_BACKUP, request);
   job.set_schedule(request.schedule());
   job.set_source(request.source());
+  job.set_index_path(request.index_path());
+  job.set_index_entry(request.index_entry());
   RETURN_IF_ERROR(name_volume(catalog, request, job));
   RETURN_IF_ERROR(with_reason(check_job_of_caller(job, local_roots)));
   RETURN_IF_ERROR(with_reason(check_mode(request.mode())));

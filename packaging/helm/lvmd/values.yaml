@@ -108,9 +108,13 @@ moves:
   # NetworkPolicy. docs/guides/move-claims.md has an example.
   enabled: false
 
+# Where backups go, by name. Each entry is the spec of a SnapshotBackupStorage, and also creates a
+# VolumeSnapshotClass of its name, whose deletionPolicy it can set. It implies snapshots.online.
+backupStorages: {}
+
 # Regular backups, by the name of the schedule. docs/guides/schedule-backups.md has an example.
 # A schedule needs `cron`, `claimLabels`, `snapshotClass` and `keep` (last, hourly, daily, weekly).
-# Its other keys are namespaces, timeZone, suspend and maxAge.
+# Its other keys are namespaces, timeZone, suspend, maxAge and keepDeleted.
 backupSchedules: {}
 
 monitoring:

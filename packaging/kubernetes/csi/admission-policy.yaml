@@ -1,7 +1,7 @@
 # `./dev manifests` generates this file from the chart's controller/admission-policy.yaml.
 # Restricts the permissions of rbac.yaml to what csi-controller writes. It can create and delete
 # LogicalVolumes. Of an existing one it can only change the size, the IO limits, the move and its own
-# annotations, and add a missing volume ID. Once one is being deleted, it can release it, or give its
+# annotations, and add a missing volume ID. It can release one that is being deleted, and give a
 # backup to another node. So a compromised csi-controller cannot report a volume that does not exist.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -49,13 +49,14 @@ spec:
         'csi-controller may not write the ' + request.subResource + ' of a LogicalVolume'
     - expression: >-
         variables.newSpec.all(key, key in ['size', 'ioLimits', 'moveTo']
-        || (key == 'nodeName' && has(oldObject.metadata.deletionTimestamp))
+        || (key == 'nodeName' && (has(oldObject.metadata.deletionTimestamp)
+        || ('lvmd.io/backup' in variables.oldAnnotations && !oldObject.?status.?volumeID.hasValue())))
         || (key in variables.oldSpec && variables.oldSpec[key] == variables.newSpec[key]))
         && variables.oldSpec.all(key, key == 'moveTo' || key in variables.newSpec)
       reason: Forbidden
       message: >-
         csi-controller may change nothing in the spec of a LogicalVolume except the size, ioLimits,
-        moveTo, and the node of a backup that is being deleted
+        moveTo, and the node of a backup that is being deleted or has not been found
     - expression: >-
         variables.newAnnotations.all(key, key in [variables.resizeRequest, 'lvmd.io/claim',
         'lvmd.io/persistent-volume', 'lvmd.io/volume-content', 'lvmd.io/spare-of',

@@ -172,6 +172,17 @@ groups:
             {{ or $labels.claim "any claim" }}. Read the log of its last job.
           runbook_url: docs/operations/runbook.md#lvmdbackupoverdue
 
+      - alert: LvmdBackupStoreDiffers
+        expr: max by (schedule, claim, problem) (lvmd_csi_controller_backup_problems) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The store does not have the backups that the cluster expects.
+          description: >-
+            {{ $value }} backups of {{ $labels.claim }} are {{ $labels.problem }}. Read the log of
+            the last job of the schedule {{ $labels.schedule }}.
+          runbook_url: docs/operations/runbook.md#lvmdbackupstorediffers
+
       # A move that waits for its pods, or for the copies of other volumes, has no such series.
       - alert: LvmdMoveStuck
         expr: max by (volume_move) (lvmd_csi_controller_move_stalled_seconds) > 600

@@ -33,6 +33,11 @@
 {{- toJson $found }}
 {{- end }}
 
+{{- /* "true" if the reconcilers make backups. */}}
+{{- define "lvmd.online" }}
+{{- if or .Values.snapshots.online (values (.Values.backupStorages | default dict) | compact) }}true{{ end }}
+{{- end }}
+
 {{- /* "true" if moves are enabled. The values of an older release lack the key. */}}
 {{- define "lvmd.moves" }}
 {{- if and (.Values.moves).enabled .Values.controller.enabled }}true{{ end }}
@@ -51,7 +56,7 @@ kustomize.toolkit.fluxcd.io/prune: disabled
 {{- $crd := list "apiextensions.k8s.io/v1" "CustomResourceDefinition" }}
 {{- $objects := list (append $crd "logicalvolumes.topolvm.io")
       (append $crd "logicalvolumes.topolvm.cybozu.com") }}
-{{- if .Values.snapshots.online }}
+{{- if include "lvmd.online" . }}
 {{- $objects = concat $objects (list (append $crd "snapshotbackupstorages.topolvm.io")
       (list "v1" "Namespace" "lvmd-snapshots")) }}
 {{- end }}

@@ -106,7 +106,7 @@
 {{- else if regexMatch "^[*]/[0-9]+$" (index $fields 1) }}{{ $hours = add 2 (trimPrefix "*/" (index $fields 1)) }}
 {{- else if ne (index $fields 1) "*" }}{{ $hours = 26 }}
 {{- end }}
-{{- pick $schedule "namespaces" "snapshotClass" "keep" | merge (dict "name" (first .)
+{{- pick $schedule "namespaces" "snapshotClass" "keep" "keepDeleted" | merge (dict "name" (first .)
       "selector" (join "," $labels) "maxAge" ($schedule.maxAge | default (printf "%dh" $hours)))
       | toJson }}
 {{- end }}

@@ -23,13 +23,20 @@ rules:
     verbs: [list]
   - apiGroups: [snapshot.storage.k8s.io]
     resources: [volumesnapshots]
-    verbs: [get, list, create, delete]
+    verbs: [list, create, delete]
+  - apiGroups: [snapshot.storage.k8s.io]
+    resources: [volumesnapshotcontents]
+    verbs: [list, patch, delete]
   - apiGroups: [snapshot.storage.k8s.io]
     resources: [volumesnapshotclasses]
     verbs: [get]
   # The phase of a backup.
   - apiGroups: [topolvm.io, topolvm.cybozu.com]
     resources: [logicalvolumes]
+    verbs: [list]
+  # Whether the node of a backup is down.
+  - apiGroups: [""]
+    resources: [nodes]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -81,6 +88,73 @@ metadata:
     app.kubernetes.io/part-of: lvmd
 spec:
   policyName: lvmd-backup
+  validationActions: [Deny]
+---
+# A schedule protects its backups with the policy Retain. The jobs can undo only their own Retain,
+# and can change nothing else of a content.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: lvmd-backup-contents
+  labels:
+    app.kubernetes.io/part-of: lvmd
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [snapshot.storage.k8s.io]
+        apiVersions: ["*"]
+        operations: [UPDATE, DELETE]
+        resources: [volumesnapshotcontents]
+  matchConditions:
+    - name: by-a-schedule
+      expression: >-
+        request.userInfo.username == 'system:serviceaccount:{{ include "lvmd.controllerNamespace" . }}:lvmd-backup'
+  variables:
+    - name: after
+      expression: "request.operation == 'DELETE' ? oldObject : object"
+    - name: maps
+      expression: >-
+        [oldObject, variables.after].map(one, {'labels': dyn(one.metadata.?labels.orValue({})),
+        'annotations': dyn(one.metadata.?annotations.orValue({})), 'spec': dyn(one.spec)})
+    - name: wasOwn
+      expression: >-
+        'lvmd.io/retained-by-schedule' in variables.maps[0].annotations
+        && 'lvmd.io/schedule' in variables.maps[0].labels
+    - name: isNew
+      expression: "!('lvmd.io/schedule-record' in variables.maps[0].annotations)"
+  validations:
+    - expression: >-
+        oldObject.spec.driver == '{{ .Values.driverName }}' && (variables.isNew
+        ? has(oldObject.spec.source.volumeHandle) : 'lvmd.io/schedule' in variables.maps[0].labels)
+      reason: Forbidden
+      message: a schedule may change only the contents of its own backups
+    - expression: >-
+        variables.wasOwn || (request.operation == 'UPDATE'
+        && (oldObject.spec.deletionPolicy == 'Delete' || (variables.after.spec.deletionPolicy == 'Retain'
+        && !('lvmd.io/retained-by-schedule' in variables.maps[1].annotations))))
+      reason: Forbidden
+      message: a schedule may delete only a content whose policy Retain it has set itself
+    - expression: >-
+        ['labels', 'annotations', 'spec'].all(part, variables.maps.all(one, one[part].all(key,
+        key in ['lvmd.io/schedule', 'lvmd.io/schedule-record', 'deletionPolicy',
+        'snapshot.storage.kubernetes.io/volumesnapshot-being-deleted']
+        || (key == 'lvmd.io/retained-by-schedule' && variables.isNew)
+        || variables.maps[0][part][?key] == variables.maps[1][part][?key])))
+        && ('lvmd.io/schedule-record' in variables.maps[1].annotations)
+        && variables.after.metadata.?finalizers == oldObject.metadata.?finalizers
+        && variables.after.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+      reason: Forbidden
+      message: a schedule may change only its label, its annotations and the policy of a content
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: lvmd-backup-contents
+  labels:
+    app.kubernetes.io/part-of: lvmd
+spec:
+  policyName: lvmd-backup-contents
   validationActions: [Deny]
 {{- range $name, $schedule := .Values.backupSchedules }}
 {{- if $schedule }}

@@ -75,7 +75,7 @@
 {{- range $definitions }}
 {{- if and (ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep")
       (or (not (include "lvmd.managesDefinition" (list $ .metadata.name)))
-          (and (eq .spec.names.kind "SnapshotBackupStorage") (not $.Values.snapshots.online))) }}
+          (and (eq .spec.names.kind "SnapshotBackupStorage") (not (include "lvmd.online" $)))) }}
 {{- fail (print "Protect the CRD " .metadata.name " from deletion before the upgrade: "
       "kubectl annotate crd " .metadata.name " helm.sh/resource-policy=keep") }}
 {{- end }}

@@ -47,6 +47,10 @@ class FakeObjects final : public ObjectStore {
   std::map<std::string, std::string> recorded;
   // The results of read_secret_name(), by claim.
   std::map<std::string, std::string> secret_names;
+  // The results of read_claim_record() by claim, and of find_other_user() by handle.
+  std::map<std::string, api::PersistentVolumeRecord> claim_records;
+  std::map<std::string, std::string> other_users;
+  std::set<std::string> dead_nodes;
   bool ready = true;
   // The watch reports nothing while it is set, as if it were late.
   bool watch_is_late = false;
@@ -115,6 +119,22 @@ class FakeObjects final : public ObjectStore {
     const std::lock_guard lock{mutex_};
     if (!secret_names.contains(claim)) return fail(Code::kNotFound, "there is no {}", claim);
     return secret_names.at(claim);
+  }
+
+  Result<api::PersistentVolumeRecord> read_claim_record(const std::string& claim) override {
+    const std::lock_guard lock{mutex_};
+    if (!claim_records.contains(claim)) return fail(Code::kNotFound, "there is no {}", claim);
+    return claim_records.at(claim);
+  }
+
+  Result<bool> is_node_dead(const std::string& name) override {
+    const std::lock_guard lock{mutex_};
+    return dead_nodes.contains(name) || !known_nodes.find(name);
+  }
+
+  Result<std::string> find_other_user(const api::LogicalVolume& object) override {
+    const std::lock_guard lock{mutex_};
+    return other_users[object.volume_id()];
   }
 
   Result<bool> has_selected_node(const std::string& claim) override {
@@ -200,7 +220,7 @@ class FakeObjects final : public ObjectStore {
     const std::lock_guard lock{mutex_};
     if (auto failed = begin("set_node", object.key.name)) return std::unexpected(*failed);
     ASSIGN_OR_RETURN(auto current, expect(object, DeleteMode::kIfUnchanged));
-    if (!is_snapshot(current) || !current.status.snapshot)
+    if (!is_snapshot(current) || (has_volume(current) && !current.status.snapshot))
       return fail(Code::kInvalidArgument, "spec.nodeName cannot be changed");
     current.spec.node_name = node;
     keep(current);

@@ -81,6 +81,35 @@ TEST_CASE("another node deletes the backup of a deleted node [C-NODE-2]", "[csi]
   CHECK(cluster.store.find("snapshot-1")->has_finalizer);
 }
 
+TEST_CASE("another node deletes the backup of a dead node [C-NODE-5]", "[csi][controller]") {
+  ClusterWithLostNode cluster;
+  cluster.store.known_nodes.put("lost", {.name = "lost"});
+  cluster.add(stored_snapshot(), true);
+  CHECK(cluster.at(0).empty());
+  CHECK(cluster.at(60).empty());
+  cluster.store.dead_nodes = {"lost"};
+  CHECK(cluster.at(61).back() == "set_node snapshot-1");
+}
+
+TEST_CASE("any node looks for a backup that has lost its status [C-NODE-5]", "[csi][controller]") {
+  ClusterWithLostNode cluster;
+  LogicalVolume restored = stored_snapshot();
+  restored.key.name = "restored";
+  restored.imported_id = std::exchange(restored.uid, "new-uid");
+  restored.status = {};
+  restored.spec.node_name = "lost";
+  restored.finalizers.clear();
+  restored.annotations[api::kBackupAnnotation] = "lvmd-snapshots/minio,shop/data";
+  cluster.store.add(restored);
+  SECTION("at once if its node does not exist") {}
+  SECTION("soon if its node says nothing") {
+    cluster.store.known_nodes.put("lost", {.name = "lost"});
+    CHECK(cluster.at(0).empty());
+  }
+  CHECK(cluster.at(1).back() == "set_node restored");
+  CHECK(cluster.store.find("restored")->spec.node_name == "n1");
+}
+
 TEST_CASE("the grace period restarts if the node may have returned [C-NODE-1]",
           "[csi][controller]") {
   ClusterWithLostNode cluster;

@@ -90,14 +90,21 @@ TEST_CASE("backup: one that succeeds at once is Running first [R-ONLINE-6]",
 
 TEST_CASE("credentials are sent only to repositories within their backup location [R-ONLINE-9]",
           "[reconciler][online]") {
-  const auto repository =
-      GENERATE(as<std::string>{}, "s3:https://evil/bucket/shop/data", "s3:https://minio/bucket2/x",
-               "s3:https://minio/bucket/../other", "rest:https://evil/");
+  const auto repository = GENERATE(as<std::string>{}, "s3:https://minio/Bucket2/x",
+                                   "s3:https://minio/bucket/../other", "rest:https://evil/");
   INFO(repository);
   LogicalVolume snapshot = backed_up(SnapshotPhase::kPending);
   snapshot.status.snapshot->repository = repository;
   const Step step = plan(snapshot, {.snapshot = {.online = enabled(), .location_base = kBase}});
   CHECK(step_of<UnmetTransferPrecondition>(step).error.reason == "FOREIGN_REPOSITORY");
+}
+
+TEST_CASE("a repository follows the address of its storage [R-ONLINE-9]", "[reconciler][online]") {
+  const std::string path = GENERATE("/shop/data", "/shop_data");
+  LogicalVolume snapshot = backed_up(SnapshotPhase::kPending);
+  snapshot.status.snapshot->repository = "s3:https://former/bucket" + path;
+  const Step step = plan(snapshot, {.snapshot = {.online = enabled(), .location_base = kBase}});
+  CHECK(step_of<WriteSnapshotStatus>(step).report.snapshot->repository == kBase + path);
 }
 
 TEST_CASE("the reconciler follows a running transfer and throttles progress updates [R-ONLINE-7]",

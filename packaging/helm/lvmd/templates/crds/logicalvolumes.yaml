@@ -122,12 +122,13 @@ spec:
               message: >-
                 cannot be changed after the volume exists (status.volumeID is set): create another
                 LogicalVolume
-            # Any node can delete a backup.
+            # Any node can find or delete a backup.
             - rule: >-
                 !has(self.spec) || !has(oldSelf.spec) || self.spec.nodeName == oldSelf.spec.nodeName
                 || (oldSelf.spec.?accessType.orValue('') == 'ro'
                 && (oldSelf.?status.?snapshot.?phase.orValue('') == 'Succeeded'
-                || oldSelf.?status.?snapshot.?operation.orValue('') == 'Delete'))
+                || oldSelf.?status.?snapshot.?operation.orValue('') == 'Delete'
+                || oldSelf.?status.?volumeID.orValue('') == ''))
               reason: FieldValueForbidden
               fieldPath: .spec.nodeName
               message: >-
@@ -420,6 +421,11 @@ spec:
                       type: string
                     backupID:
                       description: The volume ID of the object that requested the backup.
+                      type: string
+                    listing:
+                      description: >-
+                        The beginnings of the IDs of the backups that the repository had after this
+                        one, the newest first.
                       type: string
                     version:
                       description: The storage format.

@@ -1,4 +1,4 @@
-{{- if and .Values.snapshots.online
+{{- if and (include "lvmd.online" .)
       (include "lvmd.managesDefinition" (list . "snapshotbackupstorages.topolvm.io")) }}
 # SnapshotBackupStorage: a location for backups of snapshots, and the secret with its credentials.
 # Only for online snapshots.

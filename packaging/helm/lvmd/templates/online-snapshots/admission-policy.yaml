@@ -1,4 +1,4 @@
-{{- if .Values.snapshots.online }}
+{{- if include "lvmd.online" . }}
 # Restricts the permission to patch the status of a storage. A reconciler can only write the result
 # of the node to which its token is bound. So a compromised reconciler cannot write results of other
 # nodes. A policy cannot read the time, so it only compares the times in the old and the new status.

@@ -1,4 +1,4 @@
-{{- if and .Values.snapshots.online (include "lvmd.manages" (list . "v1" "Namespace" "lvmd-snapshots")) }}
+{{- if and (include "lvmd.online" .) (include "lvmd.manages" (list . "v1" "Namespace" "lvmd-snapshots")) }}
 # The namespace of the storages and their secrets. The reconciler can read every secret in it, so do
 # not put other secrets there.
 apiVersion: v1

@@ -1,4 +1,4 @@
-{{- if .Values.snapshots.online }}
+{{- if include "lvmd.online" . }}
 # The permissions of the reconciler for online snapshots: read the class of a snapshot and
 # the claim of a volume and, in one namespace, watch the storages, write their status and read their
 # secrets by name.

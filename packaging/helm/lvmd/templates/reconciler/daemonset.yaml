@@ -70,7 +70,7 @@ spec:
           args:
             - --store=kube
             - --listen-address=:8081
-            {{- if .Values.snapshots.online }}
+            {{- if include "lvmd.online" . }}
             - --online-snapshots
             {{- end }}
             {{- if include "lvmd.moves" . }}
