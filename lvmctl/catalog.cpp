@@ -161,7 +161,10 @@ Result<Catalog> read_catalog(const Options& options) {
       else
         catalog.omissions.push_back(fmt::format("claim {}: {}", name, snapshots.error().message));
     }
-    if (!claim.backups.empty()) catalog.claims.push_back(std::move(claim));
+    if (!claim.backups.empty())
+      catalog.claims.push_back(std::move(claim));
+    else if (options.backup_id.empty() && wanted.claim.empty())
+      note(fmt::format("warning: the index has claim {}, but no backup of it was found", name));
   }
   if (!catalog.claims.empty() || !catalog.omissions.empty()) return catalog;
   return fail(Code::kNotFound,

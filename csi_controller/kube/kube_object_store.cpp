@@ -318,7 +318,7 @@ class KubeObjectStore final : public ObjectStore {
     if (!is_snapshot(object))
       return !persistent_volumes_reflector_.is_synced() ||
              persistent_volumes_.may_be_shared(object.volume_id());
-    if (!api::is_backed_up(object)) return false;
+    if (!api::is_backed_up(object) && !backup_of(object)) return false;
     const auto page =
         kube::body_of(requests_.send({.path = std::string{kContentsPath} + "?limit=1"}));
     if (!page && page.error().code != Code::kNotFound) return std::unexpected(page.error());

@@ -104,6 +104,7 @@ Record record_from(const json& object) {
           .snapshot = string_member(object, "snapshot"),
           .is_compared = kube::bool_member(object, "compared"),
           .unknown = split(string_member(object, "unknown"), ','),
+          .doubtful = split(string_member(object, "doubtful"), ','),
           .is_lost = kube::bool_member(object, "lost"),
           .absent_seconds = integer_member(object, "absentSeconds"),
           .absent_until = integer_member(object, "absentUntil")};
@@ -116,6 +117,7 @@ json to_json(const Record& record) {
           {"snapshot", record.snapshot},
           {"compared", record.is_compared},
           {"unknown", fmt::format("{}", fmt::join(record.unknown, ","))},
+          {"doubtful", fmt::format("{}", fmt::join(record.doubtful, ","))},
           {"lost", record.is_lost},
           {"absentSeconds", record.absent_seconds},
           {"absentUntil", record.absent_until}};

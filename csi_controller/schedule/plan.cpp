@@ -163,7 +163,11 @@ class Planner {
     const auto& namespaces = schedule_.namespaces;
     const Volume* const volume = volume_of(snapshot.uid);
     const bool is_local = volume == nullptr && snapshot.is_ready;
-    if (is_local || snapshot.snapshot_class != schedule_.snapshot_class || snapshot.claim.empty() ||
+    // The schedule may have had another class under version 0.2.0, which did not record the UID.
+    const bool is_older =
+        volume != nullptr && volume->claim_uid.empty() && volume->phase == Volume::Phase::kStored;
+    const bool has_class = snapshot.snapshot_class == schedule_.snapshot_class || is_older;
+    if (is_local || !has_class || snapshot.claim.empty() ||
         (!namespaces.empty() && std::ranges::count(namespaces, snapshot.namespace_name) == 0))
       return;
     backups_.push_back({.snapshot = &snapshot,
@@ -215,16 +219,29 @@ class Planner {
   // Only the listing of the newest backup says what the repository has now [C-SCHED-6].
   void compare_with_store(const Backups& backups) {
     const Backups stored = counted(backups, observed_.now);
-    if (!stored.empty() && !stored.back()->record.is_compared) compare(*stored.back(), backups);
+    if (!stored.empty() && !stored.back()->record.is_compared) {
+      find_unknown(*stored.back(), stored.size() > 1 ? stored[stored.size() - 2] : nullptr);
+      find_lost(*stored.back(), backups);
+      plan_.compared.insert(stored.back()->volume->id);
+    }
     for (Backup* const backup : backups)
       if (backup->is_confirmed()) backup->record.is_compared = true;
   }
 
-  void compare(Backup& newest, const Backups& backups) {
-    plan_.compared.insert(newest.volume->id);
+  void find_unknown(Backup& newest, const Backup* previous) const {
+    for (const std::string& id : newest.volume->listing) {
+      if (known_ids_.contains(id) || run_.seen.contains(id)) continue;
+      const auto has = [&id](const std::vector<std::string>& ids) {
+        return std::ranges::count(ids, id) != 0;
+      };
+      const bool had_object = previous != nullptr && has(previous->volume->listing) &&
+                              !has(previous->record.unknown) && !has(previous->record.doubtful);
+      (had_object ? newest.record.doubtful : newest.record.unknown).push_back(id);
+    }
+  }
+
+  void find_lost(const Backup& newest, const Backups& backups) const {
     const std::vector<std::string>& listing = newest.volume->listing;
-    for (const std::string& id : listing)
-      if (!known_ids_.contains(id) && !run_.seen.contains(id)) newest.record.unknown.push_back(id);
     if (listing.empty() || listing.size() >= api::kMaxListedBackups) return;
     for (Backup* const other : backups) {
       if (!other->is_confirmed() || other->volume->repository != newest.volume->repository)
@@ -312,17 +329,22 @@ class Planner {
   void report_loss(const Backup& backup) {
     if (backup.content == nullptr) return;
     ++plan_.health[backup.record.claim].lost;
+    const std::string first =
+        backup.snapshot == nullptr
+            ? ""
+            : fmt::format("kubectl -n {} delete volumesnapshot {} && ",
+                          backup.snapshot->namespace_name, backup.snapshot->name);
     plan_.errors.push_back(
         {backup.record.claim,
          fmt::format(
-             "backup {0} is lost, because {1}. Repair that, or give the backup up: `kubectl "
+             "backup {0} is lost, because {1}. Repair that, or give the backup up: `{3}kubectl "
              "patch volumesnapshotcontent {2} --type merge --patch "
              "'{{\"spec\":{{\"deletionPolicy\":\"Delete\"}}}}' && kubectl delete "
              "volumesnapshotcontent {2}`",
              backup.record.snapshot,
              backup.is_confirmed() ? "its repository does not have it"
                                    : "no LogicalVolume says that it is stored",
-             backup.content->name)});
+             backup.content->name, first)});
   }
 
   // A VolumeSnapshot that is not ready keeps its claim from being deleted.

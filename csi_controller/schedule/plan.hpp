@@ -55,6 +55,8 @@ struct Record {
   bool is_compared = false;
   // The short IDs in that listing that had no object.
   std::vector<std::string> unknown{};
+  // Those that had one at the comparison before. They may have been deleted just after the listing.
+  std::vector<std::string> doubtful{};
   // The listing of a later backup lacks this one.
   bool is_lost = false;
   // On the newest backup of a deleted claim: how long runs have missed the claim, and until when.

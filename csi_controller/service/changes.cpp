@@ -258,10 +258,11 @@ Result<LogicalVolume> confirm_deletion(ObjectStore& store, LogicalVolume object,
 Status remove(ObjectStore& store, const LogicalVolume& object, const CallLimit& limit) {
   ASSIGN_OR_RETURN(const auto user, store.find_other_user(object));
   if (!user.empty())
-    return fail(Code::kFailedPrecondition,
-                "{} also has the handle {}, so the data stays: give one of the two objects the "
-                "policy Retain, and delete it",
-                user, object.volume_id());
+    return fail(
+        Code::kFailedPrecondition,
+        "{} also has the handle {}, so the data stays. To keep the data, give the object that is "
+        "being deleted the policy Retain. To destroy it, delete the named object too",
+        user, object.volume_id());
   Waiter waiter{store, object.key.name, limit};
   if (const auto confirmed = confirm_deletion(store, object, waiter); !confirmed)
     return confirmed.error().code == Code::kNotFound ? Status{}

@@ -51,7 +51,7 @@ subjects:
     name: lvmd-backup
     namespace: {{ $namespace }}
 ---
-# The jobs can neither delete a snapshot that was made by hand nor bind a content of another claim.
+# The jobs can neither delete a VolumeSnapshot without the label nor bind a content of another claim.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -3,7 +3,7 @@
 {{- if not (and $.Values.controller.enabled $.Values.snapshots.enabled) }}
 {{- fail "backupStorages needs controller.enabled and snapshots.enabled" }}
 {{- end }}
-{{- if get $.Values.snapshots.classes $name }}
+{{- if get ($.Values.snapshots.classes | default dict) $name }}
 {{- fail (printf "backupStorages.%s creates the class that snapshots.classes.%s names too: rename one" $name $name) }}
 {{- end }}
 ---

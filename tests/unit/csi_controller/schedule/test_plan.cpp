@@ -135,6 +135,31 @@ TEST_CASE("a run reports a backup without an object, and keeps it [C-SCHED-6]", 
   CHECK(world.health().unknown == 0);
 }
 
+TEST_CASE("a backup that expires just after a listing is not unknown [C-SCHED-6]", "[schedule]") {
+  BackupWorld world = with_two_backups();
+  const std::string first = world.store.front();
+  world.objects.now += kDay;
+  world.create_snapshot("data-nightly-4", "stored");
+  world.let_node_work();
+  std::erase_if(world.objects.volumes, [&](const Volume& one) { return one.id == first; });
+  std::erase_if(world.objects.contents, [&](const Content& one) { return one.name == first; });
+  world.delete_snapshot(first);
+  world.objects.claims.front().is_being_deleted = true;
+  CHECK(world.run().empty());
+  // In this store it has stayed, which the next listing shows.
+  world.objects.claims.front().is_being_deleted = false;
+  CHECK(world.run_next_day().contains(api::short_backup_id(first)));
+}
+
+TEST_CASE("the backups of version 0.2.0 are protected in any class [C-SCHED-5]", "[schedule]") {
+  BackupWorld world;
+  world.create_snapshot("data-nightly-1", "former");
+  world.objects.volumes.front().claim_uid.clear();
+  world.let_node_work();
+  CHECK(world.run_next_day().empty());
+  CHECK(world.objects.contents.front().retains);
+}
+
 TEST_CASE("a backup fails if its node dies, and releases its claim [C-SCHED-8]", "[schedule]") {
   BackupWorld world = with_two_backups();
   world.outcome = Phase::kUnderWay;
