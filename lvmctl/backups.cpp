@@ -233,15 +233,18 @@ Status list_backups(const Options& options) {
 
 Status list_catalog(const Options& options) {
   ASSIGN_OR_RETURN(const auto catalog, read_catalog(options));
-  std::vector<Row> rows{{"CLAIM", "ID", "TIME (UTC)", "SIZE", "CLASS", "LABELS", "REPOSITORY"}};
+  std::vector<Row> rows{
+      {"CLAIM", "ID", "TIME (UTC)", "SIZE", "CLASS", "CLAIM UID", "LABELS", "REPOSITORY"}};
   Json listed = Json::array();
   std::string names;
   for (const CatalogClaim& claim : catalog.claims) {
     Json backups = Json::array();
-    for (const auto& [path, backup] : claim.backups) {
-      backups.emplace_back(backup_json(backup))["repository"] = path;
+    for (const CatalogBackup& one : claim.backups) {
+      const v1::Backup& backup = one.backup;
+      backups.emplace_back(backup_json(backup))
+          .update({{"claimUID", one.claim_uid()}, {"repository", one.path}});
       rows.push_back({claim.name, backup.id(), time_of(backup), format_size(usable_bytes(backup)),
-                      claim.entry.storage_class, claim.entry.labels, path});
+                      claim.entry.storage_class, one.claim_uid(), claim.entry.labels, one.path});
     }
     listed.push_back({{"claim", claim.name},
                       {"storageClass", claim.entry.storage_class},
@@ -250,7 +253,7 @@ Status list_catalog(const Options& options) {
     names += claim.name + "\n";
   }
   if (options.format != Format::kWide)
-    for (Row& row : rows) row.resize(row.size() - 2);
+    for (Row& row : rows) row.resize(row.size() - 3);
   if (is_structured(options.format))
     print(serialize(listed, options.format));
   else

@@ -4,25 +4,20 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 
 #include "lib/api/backup_location.hpp"
 #include "lib/api/names.hpp"
+#include "lib/api/retention.hpp"
 #include "lib/base/run_program.hpp"
 #include "lib/base/timestamp.hpp"
 #include "lib/restic/tags.hpp"
-#include "lvmctl/host.hpp"
 #include "lvmctl/repository.hpp"
 #include "lvmctl/terminal.hpp"
 
 namespace lvmd::ctl {
 namespace {
-
-struct ResticSnapshot {
-  std::string id;
-  std::string time;
-  std::vector<std::string> tags;
-};
 
 class Store {
  public:
@@ -90,17 +85,16 @@ std::map<std::string, IndexedClaim> claims_in(const std::vector<ResticSnapshot>&
     std::string name = entry.claim.empty() ? path : entry.claim;
     std::ranges::replace(name, '_', '/');
     if (!is_claim(name) || (path != name && path != flat_path(name))) continue;
-    // Version 0.2.0 used the first path for every claim.
-    claims[name].paths.insert({name, path});
+    // The path can have changed with the address of the storage.
+    claims[name].paths.insert({name, flat_path(name)});
     if (!entry.claim.empty()) claims[name].entry = std::move(entry);
   }
   return claims;
 }
 
-Result<std::map<std::string, IndexedClaim>> select_claims(const Store& store,
-                                                          const std::string& base,
+Result<std::map<std::string, IndexedClaim>> select_claims(const ListSnapshots& list,
                                                           const ExportOptions& options) {
-  const auto index = store.snapshots(repository_at(base, restic::kIndexPath));
+  const auto index = list(restic::kIndexPath);
   if (options.claim.empty()) RETURN_IF_ERROR(index);
   if (!index) note("warning: " + index.error().message);
   auto claims = claims_in(index.value_or(std::vector<ResticSnapshot>{}));
@@ -136,41 +130,77 @@ void add_backups(CatalogClaim& claim, const std::string& path,
 
 }  // namespace
 
-Result<Catalog> read_catalog(const Options& options) {
-  const ExportOptions& wanted = options.exports;
-  if (!wanted.claim.empty() && !is_claim(wanted.claim))
-    return fail(Code::kInvalidArgument, "--claim \"{}\" is not NAMESPACE/NAME", wanted.claim);
-  ASSIGN_OR_RETURN(const auto access, read_access(options.repository));
-  // Only root may be able to read the configuration.
-  const auto config = read_config(options.config_path).value_or(std::nullopt);
-  const Store store{restic_program(config.value_or(HostConfig{})), options.repository, access};
-  std::string base = access.repository.location();
-  while (base.ends_with('/')) base.pop_back();
-  // The address of the claim's own repository works too.
-  if (const std::string path = path_of_repository(base);
-      !path.empty() && (path == wanted.claim || path == flat_path(wanted.claim)))
-    base.resize(base.size() - path.size());
+std::string CatalogBackup::claim_uid() const {
+  const std::string uid = backup.source().substr(0, backup.source().find('/'));
+  return is_uuid(uid) ? uid : "";
+}
 
-  ASSIGN_OR_RETURN(const auto claims, select_claims(store, base, wanted));
+const CatalogBackup& CatalogClaim::newest(std::int64_t now) const {
+  for (const CatalogBackup& one : std::views::reverse(backups))
+    if (parse_time(one.backup.time()).value_or(UnixTime{}).seconds <= now + kClockSkewSeconds)
+      return one;
+  return backups.front();
+}
+
+const CatalogBackup* CatalogClaim::of_predecessor(const CatalogBackup& backup) const {
+  const CatalogBackup* found = nullptr;
+  for (const CatalogBackup& one : backups) {
+    if (&one == &backup) break;
+    if (!one.claim_uid().empty() && one.claim_uid() != backup.claim_uid()) found = &one;
+  }
+  return found;
+}
+
+Result<Catalog> collect_catalog(const ListSnapshots& list, const ExportOptions& wanted,
+                                const std::string& backup_id) {
+  ASSIGN_OR_RETURN(const auto claims, select_claims(list, wanted));
   Catalog catalog;
   for (const auto& [name, indexed] : claims) {
     CatalogClaim claim{.name = name, .entry = indexed.entry};
     for (const std::string& path : indexed.paths) {
-      if (const auto snapshots = store.snapshots(repository_at(base, path)))
-        add_backups(claim, path, *snapshots, options.backup_id);
+      if (const auto snapshots = list(path))
+        add_backups(claim, path, *snapshots, backup_id);
       else
         catalog.omissions.push_back(fmt::format("claim {}: {}", name, snapshots.error().message));
     }
     if (!claim.backups.empty())
       catalog.claims.push_back(std::move(claim));
-    else if (options.backup_id.empty() && wanted.claim.empty())
+    else if (backup_id.empty() && wanted.claim.empty())
       note(fmt::format("warning: the index has claim {}, but no backup of it was found", name));
   }
+  return catalog;
+}
+
+Result<Catalog> read_catalog(const Options& options) {
+  const ExportOptions& wanted = options.exports;
+  if (!wanted.claim.empty() && !is_claim(wanted.claim))
+    return fail(Code::kInvalidArgument, "--claim \"{}\" is not NAMESPACE/NAME", wanted.claim);
+  ASSIGN_OR_RETURN(const auto access, read_access(options.repository));
+  ASSIGN_OR_RETURN(const auto config, read_config_if_permitted(options.config_path));
+  const Store store{restic_program(config), options.repository, access};
+  std::string base = access.repository.location();
+  while (base.ends_with('/')) base.pop_back();
+  // The address of the claim's own repository works too.
+  if (const std::string path = path_of_repository(base);
+      !path.empty() && (path == wanted.claim || path == flat_path(wanted.claim)))
+    base = base_of_repository(base);
+
+  const auto list = [&](std::string_view path) {
+    return store.snapshots(repository_at(base, path));
+  };
+  ASSIGN_OR_RETURN(auto catalog, collect_catalog(list, wanted, options.backup_id));
   if (!catalog.claims.empty() || !catalog.omissions.empty()) return catalog;
   return fail(Code::kNotFound,
               "no such backups are in {}: check that --repository is the address of the storage. "
               "Only --claim finds a claim whose backups are all from lvmd 0.2.0",
               base);
+}
+
+Result<HostConfig> read_config_if_permitted(const std::string& path) {
+  const auto config = read_config(path);
+  if (!config && config.error().code == Code::kPermissionDenied) return HostConfig{};
+  RETURN_IF_ERROR(config);
+  return config->value_or(HostConfig{});
 }
 
 }  // namespace lvmd::ctl

@@ -2,11 +2,13 @@
 // itself, so it needs neither root nor lvmd, and it writes nothing to the store.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "lib/api/persistent_volume_record.hpp"
 #include "lvmctl/commands.hpp"
+#include "lvmctl/host.hpp"
 #include "lvmd/v1/transfer.pb.h"
 
 namespace lvmd::ctl {
@@ -15,6 +17,9 @@ struct CatalogBackup {
   // The path of its repository within the location.
   std::string path;
   v1::Backup backup;
+
+  // The UID of the claim that was backed up. Empty for a backup of version 0.2.0.
+  [[nodiscard]] std::string claim_uid() const;
 };
 
 struct CatalogClaim {
@@ -24,6 +29,11 @@ struct CatalogClaim {
   PersistentVolumeRecord entry{};
   // Oldest first, and never empty.
   std::vector<CatalogBackup> backups{};
+
+  // The backup to restore: the newest one that is not from the future, or else the oldest one.
+  [[nodiscard]] const CatalogBackup& newest(std::int64_t now) const;
+  // The newest backup before `backup` that belongs to an earlier claim of this name, if any.
+  [[nodiscard]] const CatalogBackup* of_predecessor(const CatalogBackup& backup) const;
 };
 
 struct Catalog {
@@ -33,8 +43,26 @@ struct Catalog {
   std::vector<std::string> omissions;
 };
 
-// Selects by the options --claim and --namespace, and by the id of a backup. The index only says
-// where to look, and a named claim is found without it. Returns NotFound if nothing matches.
+struct ResticSnapshot {
+  std::string id;
+  std::string time;
+  std::vector<std::string> tags;
+};
+
+// Returns the snapshots of the repository at a path within the location, oldest first, and none if
+// there is no repository.
+using ListSnapshots = std::function<Result<std::vector<ResticSnapshot>>(std::string_view path)>;
+
+// Selects by the options --claim and --namespace, and by `backup_id` unless that is empty. The
+// index only says where to look, and a named claim is found without it.
+[[nodiscard]] Result<Catalog> collect_catalog(const ListSnapshots& list,
+                                              const ExportOptions& wanted,
+                                              const std::string& backup_id);
+
+// Collects the catalog with restic. Returns NotFound if nothing matches.
 [[nodiscard]] Result<Catalog> read_catalog(const Options& options);
+
+// Returns the defaults if lvmd.yaml is missing, or if only root can read it.
+[[nodiscard]] Result<HostConfig> read_config_if_permitted(const std::string& path);
 
 }  // namespace lvmd::ctl

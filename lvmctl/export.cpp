@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <ctime>
 #include <map>
 #include <ranges>
 #include <set>
@@ -26,6 +27,8 @@ namespace {
 constexpr const char* kUnknownSource = "unknown-source";
 // csi-controller gives the backup of a node that does not exist to another one [C-NODE-5].
 constexpr const char* kAnyNode = "any-node";
+// On a content, with the namespace of its VolumeSnapshot.
+constexpr const char* kExportLabel = "lvmd.io/exported-for";
 
 // The driver and the node that the objects name.
 Result<HostConfig::Csi> export_target(const Options& options,
@@ -299,13 +302,22 @@ void add_backup_manifests(Json& items, const HostConfig::Csi& csi, const std::st
             {"volumeSnapshotRef", name}};
   if (!snapshot.record.content.empty())
     spec["sourceVolumeMode"] = volume_mode(snapshot.record.content);
-  items.push_back(manifest(version, "VolumeSnapshotContent", {{"name", content}}, std::move(spec)));
+  items.push_back(manifest(version, "VolumeSnapshotContent",
+                           {{"name", content}, {"labels", {{kExportLabel, name["namespace"]}}}},
+                           std::move(spec)));
   items.push_back(manifest(version, "VolumeSnapshot", std::move(name),
                            {{"source", {{"volumeSnapshotContentName", content}}}}));
 }
 
 Json restored_claim_manifest(const CatalogClaim& claim, const ExportOptions& options) {
-  const v1::Backup& backup = claim.backups.back().backup;
+  const CatalogBackup& newest = claim.newest(std::time(nullptr));
+  const v1::Backup& backup = newest.backup;
+  // Something may have created the claim again, empty, before its loss was noticed.
+  if (const CatalogBackup* const earlier = claim.of_predecessor(newest))
+    note(fmt::format(
+        "warning: the newest backup of {} is of a claim that has replaced another one. To restore "
+        "that other one, change the name in its dataSource to {}",
+        claim.name, volume_snapshot_name(claim.name, earlier->backup)));
   PersistentVolumeRecord record = claim.entry;
   if (backup.block_volume()) record.content = kBlockContent;
   if (record.access_modes.empty()) record.access_modes = "ReadWriteOnce";
@@ -367,8 +379,8 @@ Status export_volumes(const Options& options) {
 
 Status export_backups(const Options& options) {
   const ExportOptions& wanted = options.exports;
-  ASSIGN_OR_RETURN(auto csi,
-                   export_target(options, read_config(options.config_path).value_or(std::nullopt)));
+  ASSIGN_OR_RETURN(const auto config, read_config_if_permitted(options.config_path));
+  ASSIGN_OR_RETURN(auto csi, export_target(options, config));
   // Only this host can read a repository in one of its directories.
   if (wanted.node.empty() && !options.repository.location.starts_with('/'))
     csi.node_name = kAnyNode;
@@ -396,6 +408,10 @@ Status export_backups(const Options& options) {
     if (wanted.claims) items.push_back(restored_claim_manifest(claim, wanted));
   }
   print_manifests(options, std::move(items));
+  if (!namespaces.empty())
+    note(
+        "Apply this with `kubectl apply --server-side --field-manager=lvmctl`, so that a "
+        "namespace that exists keeps its labels.");
   return report_omissions(catalog.omissions);
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/api/names.hpp"
+#include "lib/base/fnv.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/base/timestamp.hpp"
 
@@ -80,15 +81,9 @@ v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, std::uint64_t size_byt
   return checkpoint;
 }
 
-// The hash is FNV-1a.
 std::string move_id(std::string_view uuid) {
-  std::uint64_t hash = 0xcbf29ce484222325U;
-  std::string id;
-  for (int half = 0; half < 2; ++half) {
-    for (const char c : fmt::format("move/{}/", uuid))
-      hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
-    id += fmt::format("{:016x}", hash);
-  }
+  const std::string text = fmt::format("move/{}/", uuid);
+  std::string id = fmt::format("{:016x}{:016x}", fnv1a(text), fnv1a(text + text));
   for (const std::size_t at : {8U, 13U, 18U, 23U}) id.insert(at, "-");
   return id;
 }

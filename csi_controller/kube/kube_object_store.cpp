@@ -168,32 +168,27 @@ class KubeObjectStore final : public ObjectStore {
     return found;
   }
 
-  Result<std::string> find_other_user(const LogicalVolume& object) override {
-    const std::string& handle = object.volume_id();
-    std::size_t count = 0;
-    std::string user;
+  Result<std::vector<HandleUser>> find_users(const LogicalVolume& object) override {
+    std::vector<HandleUser> users;
     const auto add_volume = [&](const nlohmann::json& item) {
-      const PersistentVolumeSpec volume = parse_volume_spec(item, driver_);
-      if (volume.handle != handle) return Status{};
-      ++count;
-      if (!volume.is_obsolete()) user = "PersistentVolume " + volume.record.name;
+      if (const auto volume = parse_volume_spec(item, driver_); volume.handle == object.volume_id())
+        users.push_back({"PersistentVolume " + volume.record.name, volume.is_obsolete()});
       return Status{};
     };
     const auto add_content = [&](const nlohmann::json& item) {
       const nlohmann::json& metadata = member(item, "metadata");
-      if (kube::snapshot_handle_of(item) != handle) return Status{};
-      ++count;
-      if (!metadata.contains("deletionTimestamp"))
-        user = "VolumeSnapshotContent " + string_member(metadata, "name");
+      if (kube::snapshot_handle_of(item) == object.volume_id())
+        users.push_back({"VolumeSnapshotContent " + string_member(metadata, "name"),
+                         metadata.contains("deletionTimestamp")});
       return Status{};
     };
     ASSIGN_OR_RETURN(const bool needs_search, may_be_shared(object));
-    if (!needs_search) return "";
+    if (!needs_search) return users;
     const std::lock_guard lock{search_mutex_};
     const Status listed = is_snapshot(object) ? visit_pages(kContentsPath, "", add_content)
                                               : visit_pages(kPersistentVolumesPath, "", add_volume);
     if (!listed) return std::unexpected(to_store_error(listed.error()));
-    return count > 1 ? user : "";
+    return users;
   }
 
   Result<bool> is_node_dead(const std::string& name) override {
@@ -313,12 +308,11 @@ class KubeObjectStore final : public ObjectStore {
     return body;
   }
 
-  // A list for each deletion would be slow, and a cluster may lack the kind of contents.
+  // A list for each deleted volume would be slow, and a cluster may lack the kind of contents.
   Result<bool> may_be_shared(const LogicalVolume& object) {
     if (!is_snapshot(object))
       return !persistent_volumes_reflector_.is_synced() ||
              persistent_volumes_.may_be_shared(object.volume_id());
-    if (!api::is_backed_up(object) && !backup_of(object)) return false;
     const auto page =
         kube::body_of(requests_.send({.path = std::string{kContentsPath} + "?limit=1"}));
     if (!page && page.error().code != Code::kNotFound) return std::unexpected(page.error());

@@ -7,6 +7,7 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
+#include "lib/api/backup_location.hpp"
 #include "lib/api/persistent_volume_record.hpp"
 #include "lib/base/split.hpp"
 #include "lib/base/timestamp.hpp"
@@ -162,7 +163,8 @@ Volume volume_from(const api::LogicalVolume& object) {
       .claim_uid = api::parse_persistent_volume_record(annotation_of(object, api::kIndexAnnotation))
                        .claim_uid,
       .node = object.spec.node_name,
-      .repository = to_string(backup_of(object).value_or(api::BackupReference{})),
+      .storage = to_string(backup.storage),
+      .repository = backup.repository,
       .listing = split(backup.listing, ','),
       .message = backup.message};
 }

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "lib/api/transfer.hpp"
+#include "lib/api/backup_location.hpp"
 #include "lib/base/parse_number.hpp"
 
 namespace lvmd::controller::backups {
@@ -46,6 +46,13 @@ struct Backup {
   }
   [[nodiscard]] bool lists(const Backup& other) const {
     return std::ranges::count(volume->listing, api::short_backup_id(other.volume->id)) != 0;
+  }
+  // True if its listing is that of the repository in which a restore would look for `older`.
+  [[nodiscard]] bool covers(const Backup& older) const {
+    const std::string base = api::base_of_repository(volume->repository);
+    return !volume->listing.empty() && volume->listing.size() < api::kMaxListedBackups &&
+           volume->storage == older.volume->storage &&
+           volume->repository == api::relocate_repository(older.volume->repository, base);
   }
 };
 
@@ -222,7 +229,9 @@ class Planner {
     if (!stored.empty() && !stored.back()->record.is_compared) {
       find_unknown(*stored.back(), stored.size() > 1 ? stored[stored.size() - 2] : nullptr);
       find_lost(*stored.back(), backups);
-      plan_.compared.insert(stored.back()->volume->id);
+      const Volume& newest = *stored.back()->volume;
+      const bool has_listing_failed = newest.listing.empty() && !newest.message.empty();
+      if (!has_listing_failed) plan_.compared.insert(newest.id);
     }
     for (Backup* const backup : backups)
       if (backup->is_confirmed()) backup->record.is_compared = true;
@@ -241,11 +250,8 @@ class Planner {
   }
 
   void find_lost(const Backup& newest, const Backups& backups) const {
-    const std::vector<std::string>& listing = newest.volume->listing;
-    if (listing.empty() || listing.size() >= api::kMaxListedBackups) return;
     for (Backup* const other : backups) {
-      if (!other->is_confirmed() || other->volume->repository != newest.volume->repository)
-        continue;
+      if (!other->is_confirmed() || !newest.covers(*other)) continue;
       // One that lists the newest backup has ended after it, although it began earlier.
       other->record.is_lost = !newest.lists(*other) && !other->lists(newest);
       other->state = state_of(*other, observed_.now);
@@ -296,6 +302,13 @@ class Planner {
     health.unknown = unknown.size();
     health.is_unindexed = !newest.volume->message.empty();
     if (health.is_unindexed) plan_.notices.push_back({claim.key, newest.volume->message});
+    const auto is_uncovered = [&newest](const Backup* one) { return !newest.covers(*one); };
+    if (const auto count = std::ranges::count_if(stored, is_uncovered); count != 0)
+      plan_.notices.push_back(
+          {claim.key, fmt::format("{} of its {} backups were not compared with the store, because "
+                                  "its newest backup has no complete listing of their repository. "
+                                  "`lvmctl backup catalog` shows whether they exist",
+                                  count, stored.size())});
     if (!unknown.empty())
       plan_.errors.push_back(
           {claim.key,

@@ -97,7 +97,8 @@ struct Volume {
   std::string node{};
   // Only known while the backup is under way.
   bool is_node_dead = false;
-  // The storage and the path within it, which do not change with the address of the store.
+  // The name of its storage, and the address that its repository had when it was last used.
+  std::string storage{};
   std::string repository{};
   // The short IDs of the backups that the repository had after this one [R-ONLINE-18].
   std::vector<std::string> listing{};

@@ -255,14 +255,24 @@ Result<LogicalVolume> confirm_deletion(ObjectStore& store, LogicalVolume object,
   return object;
 }
 
+namespace {
+
+// The call does not say which object is being deleted, so a single one is taken to be the caller's.
+Status check_no_other_user(const std::vector<HandleUser>& users, const std::string& handle) {
+  const auto staying = std::ranges::find(users, false, &HandleUser::asks_for_deletion);
+  if (users.size() < 2 || staying == users.end()) return {};
+  return fail(
+      Code::kFailedPrecondition,
+      "{} also has the handle {}, so the data stays. To keep the data, give the object that "
+      "is being deleted the policy Retain. To destroy it, delete the named object too",
+      staying->kind_and_name, handle);
+}
+
+}  // namespace
+
 Status remove(ObjectStore& store, const LogicalVolume& object, const CallLimit& limit) {
-  ASSIGN_OR_RETURN(const auto user, store.find_other_user(object));
-  if (!user.empty())
-    return fail(
-        Code::kFailedPrecondition,
-        "{} also has the handle {}, so the data stays. To keep the data, give the object that is "
-        "being deleted the policy Retain. To destroy it, delete the named object too",
-        user, object.volume_id());
+  ASSIGN_OR_RETURN(const auto users, store.find_users(object));
+  RETURN_IF_ERROR(check_no_other_user(users, object.volume_id()));
   Waiter waiter{store, object.key.name, limit};
   if (const auto confirmed = confirm_deletion(store, object, waiter); !confirmed)
     return confirmed.error().code == Code::kNotFound ? Status{}

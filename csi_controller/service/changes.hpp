@@ -51,6 +51,7 @@ namespace lvmd::controller {
                                                           const Waiter& waiter);
 
 // Deletes the object with its data, and waits until it is gone. Succeeds if it was already gone.
+// Returns FailedPrecondition if another PersistentVolume or content needs the data [C-DELETE-3].
 [[nodiscard]] Status remove(ObjectStore& store, const api::LogicalVolume& object,
                             const CallLimit& limit);
 

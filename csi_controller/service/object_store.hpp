@@ -48,6 +48,14 @@ struct PersistentVolumeSpec {
   }
 };
 
+// An object that has the handle of a volume or of a snapshot.
+struct HandleUser {
+  // For example "PersistentVolume pvc-1".
+  std::string kind_and_name{};
+  // Its sidecar deletes the data, or is about to.
+  bool asks_for_deletion = false;
+};
+
 // The keys to set. All others stay.
 struct MetadataChange {
   api::StringMap labels{};
@@ -100,9 +108,10 @@ class ObjectStore {
   // Returns true if the Node does not exist, or has not been ready for five minutes.
   [[nodiscard]] virtual Result<bool> is_node_dead(const std::string& name) = 0;
 
-  // If several PersistentVolumes name the volume, or several VolumeSnapshotContents the backup,
-  // returns the kind and the name of one that does not ask for its deletion. Otherwise returns "".
-  [[nodiscard]] virtual Result<std::string> find_other_user(const api::LogicalVolume& object) = 0;
+  // Returns the PersistentVolumes that name the volume, or the VolumeSnapshotContents that name the
+  // snapshot. May return none if there is only one.
+  [[nodiscard]] virtual Result<std::vector<HandleUser>> find_users(
+      const api::LogicalVolume& object) = 0;
 
   // Searches all PersistentVolumes for one that has the handle, and prefers one with a claim.
   [[nodiscard]] virtual Result<std::optional<PersistentVolumeSpec>> find_persistent_volume(

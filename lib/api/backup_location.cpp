@@ -6,6 +6,7 @@
 #include <array>
 
 #include "lib/api/names.hpp"
+#include "lib/base/fnv.hpp"
 #include "lib/base/split.hpp"
 
 namespace lvmd::inline api {
@@ -40,10 +41,7 @@ std::string flat_path(std::string claim) {
   constexpr std::size_t kHashDigits = 16;
   std::ranges::replace(claim, '/', '_');
   if (claim.size() <= kLongest) return claim;
-  // FNV-1a.
-  std::uint64_t hash = 0xcbf29ce484222325U;
-  for (const char c : claim) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
-  return fmt::format("{}{:016x}", claim.substr(0, kLongest - kHashDigits), hash);
+  return fmt::format("{}{:016x}", claim.substr(0, kLongest - kHashDigits), fnv1a(claim));
 }
 
 bool is_repository_path(std::string_view path) {
@@ -62,6 +60,17 @@ std::string path_of_repository(std::string_view repository) {
 std::string repository_at(std::string_view base, std::string_view path) {
   while (base.ends_with('/')) base.remove_suffix(1);
   return fmt::format("{}/{}", base, path);
+}
+
+std::string base_of_repository(std::string_view repository) {
+  repository.remove_suffix(path_of_repository(repository).size());
+  return std::string{repository};
+}
+
+std::string relocate_repository(const std::string& repository, std::string_view base) {
+  const std::string path = path_of_repository(repository);
+  if (path.empty() || repository_at(base, path) == repository) return repository;
+  return repository_at(base, repository_path(base, path));
 }
 
 std::string to_string(const LocationName& name) {

@@ -57,6 +57,11 @@ struct BackupLocation {
 [[nodiscard]] std::string path_of_repository(std::string_view repository);
 // Returns the address of the repository at `path`.
 [[nodiscard]] std::string repository_at(std::string_view base, std::string_view path);
+// Returns the repository's address without that path.
+[[nodiscard]] std::string base_of_repository(std::string_view repository);
+// Returns the address of an existing repository if its location now has the address `base`. It
+// keeps its path, unless the location has moved to a REST server that cannot serve that.
+[[nodiscard]] std::string relocate_repository(const std::string& repository, std::string_view base);
 
 // Returns "namespace/name".
 [[nodiscard]] std::string to_string(const LocationName& name);

@@ -156,6 +156,7 @@ class TransferClient final : public TransferService {
     set_repository(message, request.repository);
     message.set_mode(to_proto(request.repository.settings.mode));
     message.set_verify(request.repository.settings.verify);
+    message.set_source(request.source);
     message.set_index_path(request.index_path);
     message.set_index_entry(request.index_entry);
     return call(&Stub::StartBackup, message);

@@ -27,6 +27,7 @@ struct TransferRequest {
   std::string snapshot_id{};
   std::string backup_id{};
   // Only for a backup, as in StartBackupRequest.
+  std::string source{};
   std::string index_path{};
   std::string index_entry{};
 };

@@ -72,10 +72,8 @@ std::optional<Step> require_location(const LogicalVolume& desired,
   const SnapshotStatus& now = *desired.status.snapshot;
   if (!observed.location_base) return FindBackupLocation{now.storage};
   // The storage and the path identify a repository. The address of the storage can change.
-  if (const std::string path = path_of_repository(now.repository);
-      !path.empty() && !observed.location_base->empty() &&
-      now.repository != *observed.location_base) {
-    std::string current = repository_at(*observed.location_base, path);
+  if (!observed.location_base->empty() && now.repository != *observed.location_base) {
+    std::string current = relocate_repository(now.repository, *observed.location_base);
     if (current != now.repository) return name_repository(desired, std::move(current));
   }
   if (is_within(*observed.location_base, now.repository)) return std::nullopt;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "lib/api/backoff.hpp"
+#include "lib/api/names.hpp"
 #include "lib/api/persistent_volume_record.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "reconciler/volumes/removal.hpp"
@@ -120,16 +121,16 @@ Status SnapshotController::start(const VolumeController& volume, Operation opera
   const bool needs_snapshot = operation == Operation::kRestore && snapshot.backup_id.empty();
   // The directory store has no claims, and so no index.
   const std::string path = settings.location.empty() ? "" : path_of_repository(snapshot.repository);
+  const auto entry = parse_persistent_volume_record(annotation_of(object(), kIndexAnnotation));
   auto transfer = services_.transfers->start(
       operation, {.id = object().volume_id(),
                   .volume = volume.name(),
                   .repository = {.location = snapshot.repository, .settings = std::move(settings)},
                   .snapshot_id = needs_snapshot ? snapshot.snapshot_id : std::string{},
                   .backup_id = snapshot.backup_id,
+                  .source = is_uuid(entry.claim_uid) ? entry.claim_uid : "",
                   .index_path = path,
-                  .index_entry = to_string(
-                      parse_persistent_volume_record(annotation_of(object(), kIndexAnnotation)),
-                      kMaxIndexRecordBytes)});
+                  .index_entry = to_string(entry, kMaxIndexRecordBytes)});
   // The object's transfer exists with other arguments, because its location has changed since.
   if (!transfer && transfer.error().code == Code::kAlreadyExists)
     transfer = services_.transfers->get({operation, object().volume_id()});

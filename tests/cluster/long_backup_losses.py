@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 from pathlib import Path
@@ -70,15 +71,20 @@ class BackupLosses(RecoveryCase):
                       "metadata": {"name": SECRET, "namespace": NAMESPACE}, "stringData": _KEYS})
         online.apply(online.storage(storage))
 
-    def run_job(self, code: int = 0) -> str:
-        """With the account of the chart. Returns the log."""
+    def start_job(self) -> subprocess.Popen[str]:
+        """With the account of the chart."""
         token = self.kubectl("create", "token", ACCOUNT, f"--namespace={csi_controller.NAMESPACE}").strip()
         kubeconfig = csi_controller.write_kubeconfig(self.fixture.plane, token, self.directory / "job")
-        job = subprocess.run([paths.INSTALL_TREE / "usr/bin/csi-controller", *self.schedule.arguments,
-                              f"--kubeconfig={kubeconfig}"], capture_output=True, text=True, check=False)
-        say(job.stderr)
-        self.assertEqual(job.returncode, code, job.stderr)
-        return job.stderr
+        return subprocess.Popen([paths.INSTALL_TREE / "usr/bin/csi-controller", *self.schedule.arguments,
+                                 f"--kubeconfig={kubeconfig}"], stderr=subprocess.PIPE, text=True)
+
+    def run_job(self, code: int = 0) -> str:
+        """Returns the log."""
+        with self.start_job() as job:
+            _, log = job.communicate()
+        say(log)
+        self.assertEqual(job.returncode, code, log)
+        return log
 
     def lvmctl(self, command: str, location: str, **variables: str) -> str:
         """Runs a command without root, on a machine that has no lvmd."""
@@ -180,6 +186,42 @@ class BackupLosses(RecoveryCase):
         self.assert_restores("data-nightly-1", checksum)
         self.assertEqual(self.get(OBJECTS, saved["metadata"]["name"])["spec"]["nodeName"], NODE)
 
+    def test_a_move_to_a_rest_server(self) -> None:
+        """[R-ONLINE-9, C-SCHED-6]"""
+        checksum = self.scheduled_claim()
+        self.serve("versitygw")
+        self.run_job()
+        (self.store / "bucket/default/data").rename(self.store / "bucket/default_data")
+        self.serve("rest-server", "bucket")
+        self.assertNotIn("not compared", self.run_job())
+        self.assert_restores("data-nightly-1", checksum)
+        self.assertEqual(self.lvmctl('lvmctl backup catalog -r "$LOCATION" -o name',
+                                     f"rest:http://127.0.0.1:{self.port}/bucket"), "default/data\n")
+
+    def test_a_node_dies_during_a_backup(self) -> None:
+        """The job fails, and the claim can be deleted. [C-SCHED-8, C-SNAP-4]"""
+        def phases() -> list[str]:
+            return [each.get("status", {}).get("snapshot", {}).get("phase") for each in self.get(OBJECTS)["items"]]
+
+        def revive() -> None:
+            os.kill(self.server.pid, signal.SIGCONT)
+            node.power_on()
+
+        [node] = self.fixture.nodes
+        self.scheduled_claim()
+        self.serve("versitygw")
+        os.kill(self.server.pid, signal.SIGSTOP)
+        with self.start_job() as job:
+            self.eventually("the backup runs", lambda: "Running" in phases(), phases)
+            job.kill()
+        node.power_off()
+        self.addCleanup(revive)
+        self.patch("node", NODE, status={"conditions": [
+            {"type": "Ready", "status": "Unknown", "lastTransitionTime": "2020-01-01T00:00:00Z"}]})
+        self.kubectl("delete", "pvc", "data", "--wait=false")
+        self.assertIn(f"node {NODE} is down", self.run_job(1))
+        self.kubectl("wait", "pvc/data", "--for=delete", "--timeout=300s")
+
     def test_the_store_differs(self) -> None:
         """[C-SCHED-6, R-ONLINE-18, P-XFER-33]"""
         self.scheduled_claim()
@@ -236,13 +278,14 @@ class BackupLosses(RecoveryCase):
         def count() -> list[int]:
             return [len(self.stored(f"bucket/shop/{name}")) for name in ("data", "raw")]
 
-        def check_recovery() -> None:
-            self.lvmctl(documents.block("restore-export"), f"s3:http://127.0.0.1:{self.port}/bucket",
-                        STORAGE=STORAGE)
+        def check_recovery() -> str:
+            warnings = self.lvmctl(f"exec 2>&1\n{documents.block('restore-export')}",
+                                   f"s3:http://127.0.0.1:{self.port}/bucket", STORAGE=STORAGE)
             self.follow("restore-apply")
             start_pod()
             self.assertEqual(in_pod(_CHECKSUMS), checksums)
             self.run_job()
+            return warnings
 
         def delete_namespace() -> None:
             self.kubectl("delete", "namespace", "shop", "--timeout=600s")
@@ -262,9 +305,13 @@ class BackupLosses(RecoveryCase):
         self.assertEqual(count(), [1, 1])
         check_recovery()
         delete_namespace()
+        self.follow("restore-again")
+        self.assertIn("has replaced another one", check_recovery())
+        self.kubectl("delete", "crd", "volumesnapshots.snapshot.storage.k8s.io", "--timeout=600s")
+        delete_namespace()
 
         self.rebuild_cluster()
         self.use(storage)
         self.schedule.apply(self.fixture.plane)
         check_recovery()
-        self.assertEqual(count(), [3, 3])
+        self.assertEqual(count(), [4, 4])

@@ -244,6 +244,7 @@ unit_sources = files(
   'reconciler/volumes/test_revert.cpp',
   'reconciler/volumes/test_source.cpp',
   'reconciler/test_move_tls.cpp',
+  'lvmctl/test_catalog.cpp',
   'lvmctl/test_lvmctl.cpp',
   'lvmctl/test_placement.cpp',
   'lvmctl/test_scheduling.cpp',

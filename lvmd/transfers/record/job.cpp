@@ -102,6 +102,7 @@ Status check_stream(const v1::Stream& stream) {
 
 // Both values become tags, which restic reads like a line of CSV.
 Status check_index(const internal::MoverJob& job) {
+  // [P-XFER-33]
   constexpr std::size_t kMaxEntry = 16000;
   const auto is_plain = [](char c) { return c > ' ' && c < '\x7f' && c != ',' && c != '"'; };
   const std::string& path = job.index_path();

@@ -159,6 +159,8 @@ class Client:
                 self.clock.sleep(1)
                 state = self.send(f"{_TRANSFERS}.Get", name).get("response", state)
             if state["phase"] == "PHASE_SUCCEEDED":
+                if state.get("index_error") and self.clock.disturbed < begin:
+                    raise Violation("wrong", f"{method} {request['name']}: {state['index_error']}")
                 return
             failure = f"{method} {request['name']} has failed: {state['error']}"
             if since is not None and self.pool.exhausted >= since:

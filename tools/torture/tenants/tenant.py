@@ -137,11 +137,13 @@ class Tenant:
     def _backup(self) -> None:
         with self._neighbour.room():
             snapshot, expected = self._copy("snapshot", "ro", for_backup=True)
-        repository = {"repository": {"location": f"{self._directory}/{self._profile.name}.restic"},
+        path = f"{self._profile.name}.restic"
+        repository = {"repository": {"location": f"{self._directory}/{path}"},
                       "credentials": {"password": "password of the repository"}}
         with self._operation("backup", snapshot):
             self._client.transfer("StartBackup", id=snapshot.name, name=snapshot.name,
-                                  device_class=device_class(snapshot.thin), **repository)
+                                  device_class=device_class(snapshot.thin), index_path=path,
+                                  index_entry=snapshot.name, **repository)
         self._remove(snapshot)
         restored = self._new(not self._step.to_thick)
 

@@ -29,6 +29,10 @@ struct BackupWorld {
   // The IDs in the repository, and those that were deleted from it.
   std::vector<std::string> store;
   std::vector<std::string> destroyed;
+  // The address that new backups get.
+  std::string repository = "s3:https://store/bucket/shop/data";
+  // If set, new backups have this error instead of a listing.
+  std::string listing_error;
   // What becomes of a backup that is under way.
   Phase outcome = Phase::kStored;
   bool is_node_dead = false;
@@ -67,7 +71,8 @@ struct BackupWorld {
                                  .source = claim.volume,
                                  .claim_uid = claim.uid,
                                  .node = "n1",
-                                 .repository = snapshot_class});
+                                 .storage = snapshot_class,
+                                 .repository = repository});
     return uid;
   }
 
@@ -89,8 +94,10 @@ struct BackupWorld {
       if (volume.phase != Phase::kUnderWay || is_node_dead) continue;
       volume.phase = outcome;
       if (outcome != Phase::kStored) continue;
-      if (volume.repository == "stored" && !has(volume.id)) store.push_back(volume.id);
-      for (const std::string& id : store) volume.listing.push_back(api::short_backup_id(id));
+      if (volume.storage == "stored" && !has(volume.id)) store.push_back(volume.id);
+      volume.message = listing_error;
+      if (listing_error.empty())
+        for (const std::string& id : store) volume.listing.push_back(api::short_backup_id(id));
       for (Snapshot& snapshot : objects.snapshots)
         if (snapshot.uid == volume.id) snapshot.is_ready = true;
     }

@@ -120,6 +120,37 @@ TEST_CASE("a run reports backups that the repository lacks [C-SCHED-6]", "[sched
   }
 }
 
+TEST_CASE("a store is compared at its new address [C-SCHED-6]", "[schedule]") {
+  BackupWorld world = with_two_backups();
+  world.repository = GENERATE("s3:https://other/bucket/shop/data", "rest:https://other/shop_data");
+  SECTION("if it has all backups") { CHECK(world.run_next_day().empty()); }
+  SECTION("if it lacks them") {
+    world.store.clear();
+    CHECK(world.run_next_day().contains("does not have it"));
+  }
+}
+
+TEST_CASE("a run says which backups it cannot compare [C-SCHED-6]", "[schedule]") {
+  BackupWorld world = with_two_backups();
+  world.repository = "s3:https://store/bucket/shop_data";
+  world.store.clear();
+  CHECK(world.run_next_day().empty());
+  const auto notices = plan_pass(world.schedule, world.objects, {}).notices;
+  REQUIRE(notices.size() == 1);
+  CHECK(notices.front().text.starts_with("1 of its 2 backups were not compared"));
+}
+
+TEST_CASE("nothing expires after a listing has failed [C-SCHED-2]", "[schedule]") {
+  BackupWorld world = with_two_backups();
+  world.listing_error = "the store is slow";
+  CHECK(world.run_next_day().empty());
+  CHECK(world.store.size() == 3);
+  CHECK(world.health().is_unindexed);
+  world.listing_error.clear();
+  CHECK(world.run_next_day().empty());
+  CHECK(world.store.size() == 2);
+}
+
 TEST_CASE("a run reports a backup without an object, and keeps it [C-SCHED-6]", "[schedule]") {
   BackupWorld world = with_two_backups();
   Observed saved = world.objects;

@@ -47,9 +47,9 @@ class FakeObjects final : public ObjectStore {
   std::map<std::string, std::string> recorded;
   // The results of read_secret_name(), by claim.
   std::map<std::string, std::string> secret_names;
-  // The results of read_claim_record() by claim, and of find_other_user() by handle.
+  // The results of read_claim_record() by claim, and of find_users() by handle.
   std::map<std::string, api::PersistentVolumeRecord> claim_records;
-  std::map<std::string, std::string> other_users;
+  std::map<std::string, std::vector<HandleUser>> users;
   std::set<std::string> dead_nodes;
   bool ready = true;
   // The watch reports nothing while it is set, as if it were late.
@@ -132,9 +132,9 @@ class FakeObjects final : public ObjectStore {
     return dead_nodes.contains(name) || !known_nodes.find(name);
   }
 
-  Result<std::string> find_other_user(const api::LogicalVolume& object) override {
+  Result<std::vector<HandleUser>> find_users(const api::LogicalVolume& object) override {
     const std::lock_guard lock{mutex_};
-    return other_users[object.volume_id()];
+    return users[object.volume_id()];
   }
 
   Result<bool> has_selected_node(const std::string& claim) override {

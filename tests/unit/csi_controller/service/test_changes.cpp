@@ -204,6 +204,24 @@ TEST_CASE("a new object of the same name is not deleted [C-DELETE-1]", "[csi][co
   CHECK(store.find("pvc-1"));
 }
 
+TEST_CASE("a volume stays while another object has its handle [C-DELETE-3]", "[csi][controller]") {
+  for (const auto& [wishes, is_removed] : {std::pair{std::vector<bool>{}, true},
+                                           {{false}, true},
+                                           {{true, true}, true},
+                                           {{true, false}, false},
+                                           {{false, true, true}, false},
+                                           {{false, false}, false}}) {
+    CAPTURE(wishes);
+    FakeObjects store;
+    store.add(sample_volume());
+    const LogicalVolume object = *store.find("pvc-1");
+    for (const bool wish : wishes) store.users[object.volume_id()].push_back({"an object", wish});
+    CHECK(code_of(remove(store, object, long_limit())) ==
+          (is_removed ? "OK" : "FAILED_PRECONDITION"));
+    CHECK(store.find("pvc-1").has_value() != is_removed);
+  }
+}
+
 TEST_CASE("a volume in use is FAILED_PRECONDITION [C-DELETE-2]", "[csi][controller]") {
   FakeObjects store;
   store.add(with_finalizer(sample_volume()));

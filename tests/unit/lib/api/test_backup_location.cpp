@@ -21,6 +21,16 @@ TEST_CASE("a REST server accepts the repository of any claim [R-ONLINE-9]", "[ap
     CHECK(path_of_repository(repository).empty());
 }
 
+TEST_CASE("a repository keeps its path unless its new server refuses that [R-ONLINE-9]", "[api]") {
+  CHECK(relocate_repository("/srv/shop/data", "s3:https://b/c/") == "s3:https://b/c/shop/data");
+  CHECK(relocate_repository("/srv/shop/data", "rest:https://b") == "rest:https://b/shop_data");
+  CHECK(relocate_repository("/srv/shop/db", "rest:https://b/") == "rest:https://b/shop/db");
+  CHECK(relocate_repository("rest:https://a/shop_data", "/srv") == "/srv/shop_data");
+  // Version 0.2.0 used this path with servers that permit it.
+  CHECK(relocate_repository("rest:https://a/b/shop/data", "rest:https://a/b/") ==
+        "rest:https://a/b/shop/data");
+}
+
 TEST_CASE("a record drops its last labels before it gets too long [C-SNAP-6]", "[api]") {
   const PersistentVolumeRecord record{.name = "pvc-1",
                                       .labels = "backup=db,note=" + std::string(990, 'x')};

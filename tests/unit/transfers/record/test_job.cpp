@@ -39,6 +39,17 @@ TEST_CASE("an invalid job is rejected with its field, never with a secret [P-XFE
     job.mutable_repository()->set_location("x");
     field = "repository.location";
   }
+  SECTION("an index path that is not the end of the location, or leaves no location") {
+    job.mutable_repository()->set_location("/srv/shop/data");
+    job.set_index_path(GENERATE("hop/data", "other", "/srv/shop/data"));
+    field = "index_path";
+  }
+  SECTION("an index entry that would be two tags") {
+    job.mutable_repository()->set_location("/srv/shop/data");
+    job.set_index_path("shop/data");
+    job.set_index_entry("a,lvmd.v1");
+    field = "index_entry";
+  }
   SECTION("option") {
     (*job.mutable_repository()->mutable_options())["sftp.command"] = "sh";
     field = "repository.options";
