@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstdio>
 #include <cstdlib>
 
@@ -18,12 +19,23 @@ std::string to_json(const Json& value, int indent) {
   return value.dump(indent, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
 }
 
+// False for a key that YAML 1.1 would read as a number or a boolean, such as the label "n".
+bool is_plain_word(const std::string& key) {
+  const YAML::Node node{key};
+  bool truth = false;
+  return !key.empty() && std::isalpha(static_cast<unsigned char>(key.front())) != 0 &&
+         !YAML::convert<bool>::decode(node, truth);
+}
+
 void emit(YAML::Emitter& yaml, const Json& value) {
   if (value.is_structured() && value.empty()) yaml << YAML::Flow;
   if (value.is_object()) {
     yaml << YAML::BeginMap;
-    for (const auto& member : value.items())
-      emit(yaml << YAML::Key << member.key() << YAML::Value, member.value());
+    for (const auto& member : value.items()) {
+      yaml << YAML::Key;
+      if (!is_plain_word(member.key())) yaml << YAML::DoubleQuoted;
+      emit(yaml << member.key() << YAML::Value, member.value());
+    }
     yaml << YAML::EndMap;
   } else if (value.is_array()) {
     yaml << YAML::BeginSeq;

@@ -387,8 +387,13 @@ class Planner {
   void expire_deleted(const Backups& series) {
     const auto& limit = schedule_.keep_deleted;
     if (!limit || series.back()->record.absent_seconds < limit->count()) return;
+    // The newest backup has the count, so it goes last.
+    const auto stays = [](const Backup* one) { return one->state != State::kBeingDeleted; };
+    const auto is_slow = [&](const Backup* one) { return stays(one) && one->snapshot != nullptr; };
+    const bool waits = std::any_of(series.begin(), series.end() - 1, is_slow);
     for (const Backup* const backup : series)
-      if (backup->state != State::kBeingDeleted) remove(*backup, "its claim was deleted");
+      if (stays(backup) && !(waits && backup == series.back()))
+        remove(*backup, "its claim was deleted");
   }
 
   // The VolumeSnapshot goes first, so no tenant's object ever decides about a stored backup.

@@ -142,6 +142,11 @@ Status NodeCleanup::hand_over_if_due(const ObjectSummary& summary, Time::duratio
   if (!summary.snapshot->awaits_lookup) return hand_over(object);
   if (!awaits_lookup(object)) return {};
   const auto holders = store_.cache().with_handle(object.volume_id());
+  for (const ObjectSummary& other : holders) {
+    if (other.uid != object.volume_id() || !other.snapshot || other.snapshot->is_ready) continue;
+    ASSIGN_OR_RETURN(const bool is_dead, store_.is_node_dead(other.node));
+    if (is_dead) return give_way(other);
+  }
   const auto is_original = [](const ObjectSummary& one) {
     return one.is_created && !one.is_being_deleted;
   };
@@ -152,6 +157,20 @@ Status NodeCleanup::hand_over_if_due(const ObjectSummary& summary, Time::duratio
   }
   return has_node && object.status.snapshot && waited < kFailedLookup ? Status{}
                                                                       : hand_over(object);
+}
+
+// The node has stored the backup, but has died before its report. Only one object can have the
+// handle. Nobody confirms this deletion, so a node that returns keeps the backup [R-DELETE-6].
+Status NodeCleanup::give_way(const ObjectSummary& unfinished) {
+  ASSIGN_OR_RETURN(auto object, store_.read(unfinished.name));
+  if (object.uid != unfinished.uid || api::is_backed_up(object)) return {};
+  RETURN_IF_ERROR(store_.remove(object, DeleteMode::kIfUnchanged));
+  ASSIGN_OR_RETURN(object, store_.read(unfinished.name));
+  RETURN_IF_ERROR(store_.remove_finalizer(object));
+  log::notice(
+      fmt::format("released LogicalVolume {} of the dead node {}, because its backup was imported",
+                  unfinished.name, unfinished.node));
+  return {};
 }
 
 // Any reconciler can find or delete a backup. Each node is tried in turn, and the first choice

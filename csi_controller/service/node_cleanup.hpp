@@ -49,6 +49,7 @@ class NodeCleanup {
   [[nodiscard]] Status release(const std::string& node, const std::string& name);
   void hand_over_waiting_backups(Time now);
   [[nodiscard]] Status hand_over_if_due(const ObjectSummary& summary, Time::duration waited);
+  [[nodiscard]] Status give_way(const ObjectSummary& unfinished);
   [[nodiscard]] Status hand_over(const api::LogicalVolume& object);
   [[nodiscard]] Status delete_volume(const std::string& node, const std::string& name);
 

@@ -159,6 +159,7 @@ class TransferClient final : public TransferService {
     message.set_source(request.source);
     message.set_index_path(request.index_path);
     message.set_index_entry(request.index_entry);
+    message.set_data_time(request.data_time);
     return call(&Stub::StartBackup, message);
   }
 

@@ -30,6 +30,7 @@ struct TransferRequest {
   std::string source{};
   std::string index_path{};
   std::string index_entry{};
+  std::int64_t data_time = 0;
 };
 
 // Thread-safe. A failed call returns lvmd's code and message, or Unavailable if lvmd is

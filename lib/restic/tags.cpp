@@ -1,5 +1,6 @@
 #include "lib/restic/tags.hpp"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "lib/base/parse_number.hpp"
@@ -14,6 +15,7 @@ constexpr std::string_view kSizeTag = "lvmd.v1.size=";
 constexpr std::string_view kAllocatedTag = "lvmd.v1.allocated=";
 constexpr std::string_view kScheduleTag = "lvmd.v1.schedule=";
 constexpr std::string_view kSourceTag = "lvmd.v1.source=";
+constexpr std::string_view kTimeTag = "lvmd.v1.time=";
 constexpr std::string_view kEncryptedTag = "lvmd.v1.encryption=luks2";
 constexpr std::string_view kBlockVolumeTag = "lvmd.v1.volume-mode=block";
 constexpr std::string_view kFiles = "files";
@@ -35,6 +37,7 @@ std::vector<std::string> to_tags(const SnapshotTags& tags) {
     strings.push_back(fmt::format("{}{}", kAllocatedTag, tags.allocated_bytes));
   if (!tags.schedule.empty()) strings.push_back(fmt::format("{}{}", kScheduleTag, tags.schedule));
   if (!tags.source.empty()) strings.push_back(fmt::format("{}{}", kSourceTag, tags.source));
+  if (tags.data_time > 0) strings.push_back(fmt::format("{}{}", kTimeTag, tags.data_time));
   if (!tags.origin_id.empty()) strings.push_back(fmt::format("{}{}", kOriginTag, tags.origin_id));
   if (tags.block_volume) strings.emplace_back(kBlockVolumeTag);
   if (tags.encrypted) strings.emplace_back(kEncryptedTag);
@@ -59,6 +62,8 @@ SnapshotTags parse_tags(const std::vector<std::string>& strings) {
     if (string == kEncryptedTag) tags.encrypted = true;
     if (string.starts_with(kAllocatedTag))
       tags.allocated_bytes = parse_number<std::uint64_t>(value(kAllocatedTag)).value_or(0);
+    if (string.starts_with(kTimeTag))
+      tags.data_time = parse_number<std::uint32_t>(value(kTimeTag)).value_or(0);
     if (string.starts_with(kSizeTag))
       tags.size_bytes = parse_number<std::uint64_t>(value(kSizeTag)).value_or(0);
   }
@@ -71,7 +76,8 @@ v1::Backup to_backup(const std::string& id, const std::string& time,
   v1::Backup backup;
   backup.set_id(tags.backup_id);
   backup.set_snapshot_id(id);
-  backup.set_time(time);
+  backup.set_time(tags.data_time == 0 ? time
+                                      : fmt::format("{:%FT%TZ}", fmt::gmtime(tags.data_time)));
   backup.set_size_bytes(tags.size_bytes);
   backup.set_mode(tags.mode);
   backup.set_fs_type(tags.fs_type);

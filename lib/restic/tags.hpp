@@ -35,6 +35,7 @@ struct SnapshotTags {
   // As in the request.
   std::string schedule{};
   std::string source{};
+  std::int64_t data_time = 0;
   // VolumeDevice.origin_id. Only a backup of files has it.
   std::string origin_id{};
 

@@ -5,6 +5,7 @@
 #include "lib/api/backoff.hpp"
 #include "lib/api/names.hpp"
 #include "lib/api/persistent_volume_record.hpp"
+#include "lib/base/timestamp.hpp"
 #include "reconciler/snapshots/snapshot_status.hpp"
 #include "reconciler/volumes/removal.hpp"
 
@@ -123,14 +124,16 @@ Status SnapshotController::start(const VolumeController& volume, Operation opera
   const std::string path = settings.location.empty() ? "" : path_of_repository(snapshot.repository);
   const auto entry = parse_persistent_volume_record(annotation_of(object(), kIndexAnnotation));
   auto transfer = services_.transfers->start(
-      operation, {.id = object().volume_id(),
-                  .volume = volume.name(),
-                  .repository = {.location = snapshot.repository, .settings = std::move(settings)},
-                  .snapshot_id = needs_snapshot ? snapshot.snapshot_id : std::string{},
-                  .backup_id = snapshot.backup_id,
-                  .source = is_uuid(entry.claim_uid) ? entry.claim_uid : "",
-                  .index_path = path,
-                  .index_entry = to_string(entry, kMaxIndexRecordBytes)});
+      operation,
+      {.id = object().volume_id(),
+       .volume = volume.name(),
+       .repository = {.location = snapshot.repository, .settings = std::move(settings)},
+       .snapshot_id = needs_snapshot ? snapshot.snapshot_id : std::string{},
+       .backup_id = snapshot.backup_id,
+       .source = is_uuid(entry.claim_uid) ? entry.claim_uid : "",
+       .index_path = path,
+       .index_entry = to_string(entry, kMaxIndexRecordBytes),
+       .data_time = parse_time(object().creation_timestamp).value_or(UnixTime{}).seconds});
   // The object's transfer exists with other arguments, because its location has changed since.
   if (!transfer && transfer.error().code == Code::kAlreadyExists)
     transfer = services_.transfers->get({operation, object().volume_id()});

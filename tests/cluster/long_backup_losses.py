@@ -148,8 +148,6 @@ class BackupLosses(RecoveryCase):
             return OnlineSnapshots(self.fixture.plane).read(STORAGE)
 
         self.scheduled_claim()
-        self.serve("rest-server", "user/cluster")
-        await_phase("Error")
         self.serve("rest-server")
         await_phase("Ready")
         self.run_job()
@@ -160,22 +158,32 @@ class BackupLosses(RecoveryCase):
         catalog = self.lvmctl('lvmctl backup catalog -r "$LOCATION" -o json', f"rest:http://127.0.0.1:{self.port}")
         self.assertEqual([(each["claim"], len(each["backups"])) for each in json.loads(catalog)],
                          [("default/data", 2)])
+        newest = self.get(OBJECTS, f"snapshot-{self.get('volumesnapshot', 'data-nightly-3')['metadata']['uid']}")
+        self.assertIn(newest["metadata"]["creationTimestamp"], catalog)
+        self.serve("rest-server", "user/cluster")
+        await_phase("Error")
 
-    def test_another_address_and_a_dead_node(self) -> None:
-        """The password changes too, and the object is restored without its status. [R-ONLINE-9, C-NODE-5]"""
+    def test_another_address_and_password(self) -> None:
+        """[R-ONLINE-9]"""
         checksum = self.scheduled_claim()
         self.serve("versitygw")
         self.run_job()
         self.server.stop()
         self.serve("versitygw")
+        self.assert_restores("data-nightly-1", checksum)
+        self.kubectl("delete", "pvc", f"{self.name}-restored")
         self.lvmctl(f"echo changed >new-password\n{documents.block('backup-password')}",
                     f"s3:http://127.0.0.1:{self.port}/bucket")
         self.kubectl("patch", "secret", SECRET, f"--namespace={NAMESPACE}",
                      '--patch={"stringData":{"RESTIC_PASSWORD":"changed"}}')
         self.assertNotIn("catalog may lack", self.run_job())
         self.assert_restores("data-nightly-1", checksum)
-        self.kubectl("delete", "pvc", f"{self.name}-restored")
 
+    def test_an_object_without_status_on_a_dead_node(self) -> None:
+        """[C-NODE-5]"""
+        checksum = self.scheduled_claim()
+        self.serve("versitygw")
+        self.run_job()
         saved = self.get(OBJECTS, f"snapshot-{self.get('volumesnapshot', 'data-nightly-1')['metadata']['uid']}")
         self.kubectl("annotate", OBJECTS, saved["metadata"]["name"], "lvmd.io/abandon=true")
         self.kubectl("delete", OBJECTS, saved["metadata"]["name"])
@@ -206,6 +214,9 @@ class BackupLosses(RecoveryCase):
         def revive() -> None:
             os.kill(self.server.pid, signal.SIGCONT)
             node.power_on()
+            self.run_with(*self.flags)
+            # The snapshot of the released object is an orphan.
+            node.node.shell("until lvremove -qy --select 'lv_permissions=read-only'; do sleep 1; done")
 
         [node] = self.fixture.nodes
         self.scheduled_claim()
@@ -222,13 +233,23 @@ class BackupLosses(RecoveryCase):
         self.assertIn(f"node {NODE} is down", self.run_job(1))
         self.kubectl("wait", "pvc/data", "--for=delete", "--timeout=300s")
 
+        # As an export would, if the node had died just before its report.
+        [unfinished] = [each for each in self.get(OBJECTS)["items"] if "snapshot" in each.get("status", {})]
+        metadata = unfinished["metadata"]
+        self.kubectl("create", "--filename=-", input=json.dumps(unfinished | {
+            "spec": unfinished["spec"] | {"name": "imported", "nodeName": "any-node"},
+            "metadata": {"name": "imported", "labels": metadata["labels"], "annotations": {
+                "lvmd.io/backup": f"{NAMESPACE}/{STORAGE},default/data"} | metadata["annotations"]}}))
+        self.kubectl("wait", OBJECTS, metadata["name"], "--for=delete", "--timeout=300s")
+        self.kubectl("delete", OBJECTS, "imported")
+
     def test_the_store_differs(self) -> None:
         """[C-SCHED-6, R-ONLINE-18, P-XFER-33]"""
         self.scheduled_claim()
         self.serve("versitygw")
         self.run_job()
         shutil.rmtree(self.store / "bucket/default")
-        for key in (self.store / "bucket/.lvmd-index/keys").iterdir():
+        for key in self.store.glob("bucket/.lvmd-index/keys/*"):
             key.unlink()
         log = self.run_job(1)
         self.assertRegex(log, "(?s)catalog may lack it.*data-nightly-1 is lost")
@@ -256,10 +277,12 @@ class BackupLosses(RecoveryCase):
         self.scheduled_claim()
         self.serve("versitygw")
         self.run_job()
-        self.eventually("the labels are in a tag",
-                        lambda: "labels" in self.fixture.node.shell("lvs --noheadings -o tags"), str)
-        *_, claim = yaml.safe_load(self.fixture.node.shell("lvmctl export --claims"))["items"]
-        self.assertEqual(claim["metadata"]["labels"], {"backup": "nightly"})
+
+        def labels() -> dict[str, str]:
+            *_, claim = yaml.safe_load(self.fixture.node.shell("lvmctl export --claims"))["items"]
+            return dict(claim["metadata"].get("labels", {}))
+
+        self.eventually("the claim has its label", lambda: labels() == {"backup": "nightly"}, labels)
 
     def test_z_a_namespace_and_etcd_are_deleted(self) -> None:
         """[C-SCHED-5, C-SNAP-6, C-NODE-5, P-XFER-33]"""

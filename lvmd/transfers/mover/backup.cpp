@@ -129,7 +129,8 @@ StepResult<Snapshot> create_snapshot(const Task& task, std::string_view parent_i
       .schedule = task.job.schedule(),
       .source = task.job.source().empty()
                     ? ""
-                    : fmt::format("{}/{}", task.job.source(), device.origin_id())};
+                    : fmt::format("{}/{}", task.job.source(), device.origin_id()),
+      .data_time = task.job.data_time()};
   ASSIGN_OR_RETURN(auto stored, files ? create_file_backup(task, tags, parent_id)
                                       : create_block_backup(task, tags));
   // A read that is under way when the snapshot overflows can return newer data without an error.
@@ -208,8 +209,8 @@ StepResult<void> back_up(const Task& task) {
     task.transfer().set_restore_size_bytes(tags.size_bytes);
   if (!task.job.verify()) return {};
   auto verified = verify_backup(task, stored);
-  // A damaged backup must not displace an intact one when its schedule is pruned [P-XFER-32].
-  if (!tags.schedule.empty() &&
+  // A damaged backup must not displace an intact one in a schedule or in the catalog [P-XFER-32].
+  if ((!tags.schedule.empty() || !task.job.index_path().empty()) &&
       task.transfer().verification().result() == v1::Verification::RESULT_DIFFERS &&
       !task.restic.forget({stored.id}))
     log::warning(fmt::format("cannot remove the damaged backup {}: delete it", task.job.id()));

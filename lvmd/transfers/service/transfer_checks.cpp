@@ -101,6 +101,7 @@ Result<internal::MoverJob> check(const model::ClassCatalog& catalog,
   job.set_source(request.source());
   job.set_index_path(request.index_path());
   job.set_index_entry(request.index_entry());
+  job.set_data_time(request.data_time());
   RETURN_IF_ERROR(name_volume(catalog, request, job));
   RETURN_IF_ERROR(with_reason(check_job_of_caller(job, local_roots)));
   RETURN_IF_ERROR(with_reason(check_mode(request.mode())));

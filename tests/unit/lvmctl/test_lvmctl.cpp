@@ -78,6 +78,11 @@ TEST_CASE("a pool leaves room for its metadata and the spare copy", "[lvmctl]") 
     CHECK(code(wrong) == Code::kInvalidArgument);
 }
 
+TEST_CASE("a key stays a string in YAML", "[lvmctl]") {
+  CHECK(ctl::serialize({{"n", 1}, {"012", 2}, {"name", 3}}, ctl::Format::kYaml) ==
+        "\"n\": 1\n\"012\": 2\nname: 3\n");
+}
+
 TEST_CASE("a flag of kubelet is found in each form, and the last one counts", "[lvmctl]") {
   CHECK(ctl::flag_value({"kubelet", "--root-dir=/a", "--root-dir", "/b"}, "root-dir") == "/b");
   CHECK(ctl::flag_value({"k3s", "agent", "--kubelet-arg=root-dir=/a"}, "root-dir") == "/a");

@@ -110,6 +110,29 @@ TEST_CASE("any node looks for a backup that has lost its status [C-NODE-5]", "[c
   CHECK(cluster.store.find("restored")->spec.node_name == "n1");
 }
 
+TEST_CASE("an imported backup replaces the unfinished object of a dead node [C-NODE-5]",
+          "[csi][controller]") {
+  for (const bool is_dead : {false, true}) {
+    ClusterWithLostNode cluster;
+    LogicalVolume original = stored_snapshot();
+    original.status.snapshot->phase = api::SnapshotPhase::kRunning;
+    cluster.add(original, false, is_dead ? "lost" : "n1");
+    LogicalVolume imported = stored_snapshot();
+    imported.key.name = "imported";
+    imported.imported_id = std::exchange(imported.uid, "new-uid");
+    imported.status = {};
+    imported.spec.node_name = "any-node";
+    imported.finalizers.clear();
+    imported.annotations[api::kBackupAnnotation] = "lvmd-snapshots/minio,shop/data";
+    cluster.store.add(imported);
+    const Requests requests = cluster.at(0);
+    CAPTURE(is_dead, requests);
+    CHECK(std::ranges::count(requests, "remove_finalizer " + original.key.name) ==
+          (is_dead ? 1 : 0));
+    CHECK(std::ranges::count(requests, "remove imported") == (is_dead ? 0 : 1));
+  }
+}
+
 TEST_CASE("the grace period restarts if the node may have returned [C-NODE-1]",
           "[csi][controller]") {
   ClusterWithLostNode cluster;
