@@ -39,6 +39,7 @@ nav:
       - On a host:
           - guides/add-disk.md
           - guides/replace-disk.md
+          - guides/convert-mirrors.md
           - guides/repair.md
           - guides/full-pool.md
           - guides/backup-volumes.md

@@ -3,7 +3,7 @@ controller_app_deps = [
   controller_moves_dep,
   controller_schedule_dep,
   http_dep,
-  cli_dep,
+  cli11_dep,
   prometheus_dep,
 ]
 controller_app = static_library(

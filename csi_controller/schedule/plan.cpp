@@ -81,6 +81,11 @@ std::string failure_of(const Backup& backup) {
   return backup.snapshot != nullptr ? backup.snapshot->error : "its VolumeSnapshot was deleted";
 }
 
+std::string describe_stall(const Backup& backup) {
+  return fmt::format("{} has failed, because node {} is down", backup.record.snapshot,
+                     backup.volume->node);
+}
+
 // The one definition of the backups that count. One from the future shows that a clock was wrong.
 Backups counted(Backups backups, std::int64_t now) {
   std::erase_if(backups, [now](const Backup* one) {
@@ -325,7 +330,7 @@ class Planner {
     if (backup.state == State::kFailed && is_own(backup))
       say(plan_.errors, "has failed: " + failure_of(backup));
     if (backup.state == State::kStalled && blocks(backup, claim))
-      say(plan_.errors, fmt::format("has failed, because node {} is down", backup.volume->node));
+      plan_.errors.push_back({claim.key, describe_stall(backup)});
     if (backup.state == State::kUnderWay && is_overdue(backup))
       say(plan_.errors, "is not complete after maxAge: see the status of its LogicalVolume");
     else if (backup.state == State::kUnderWay)
@@ -367,7 +372,11 @@ class Planner {
       remove(backup, "its backup has failed: " + failure_of(backup));
     // With the policy Delete, the following steps would destroy the backup.
     if (backup.content != nullptr && !backup.content->retains) return;
-    if (backup.state == State::kStalled) delete_snapshot(backup, "its node is down");
+    if (backup.state == State::kStalled && backup.snapshot != nullptr) {
+      delete_snapshot(backup, "its node is down");
+      // The claim may be gone by the last pass, whose errors count.
+      plan_.refusals.push_back({backup.record.claim, describe_stall(backup)});
+    }
     if (backup.state == State::kLost && backup.is_confirmed())
       delete_snapshot(backup, "its repository does not have it");
     if (backup.state == State::kUnderWay && is_overdue(backup) && claim != nullptr &&
@@ -392,7 +401,7 @@ class Planner {
     const auto is_slow = [&](const Backup* one) { return stays(one) && one->snapshot != nullptr; };
     const bool waits = std::any_of(series.begin(), series.end() - 1, is_slow);
     for (const Backup* const backup : series)
-      if (stays(backup) && !(waits && backup == series.back()))
+      if (stays(backup) && (backup != series.back() || !waits))
         remove(*backup, "its claim was deleted");
   }
 

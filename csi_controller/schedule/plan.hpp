@@ -168,7 +168,7 @@ struct Plan {
   // The findings of the last pass count. An error makes the run fail.
   std::vector<Finding> errors{};
   std::vector<Finding> notices{};
-  // Errors of the first pass that count too: the claims for which no backup could start.
+  // Errors of an earlier pass that count too, such as a claim for which no backup could start.
   std::vector<Finding> refusals{};
   // A backup that this run has started has not ended.
   bool awaits_backup = false;

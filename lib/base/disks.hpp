@@ -1,4 +1,4 @@
-// The names that lvmd and lvmctl share for the maintenance of disks. They are on-disk formats.
+// The names that lvmd and lvmd-admin share for the maintenance of disks. They are on-disk formats.
 #pragma once
 
 #include <filesystem>
@@ -27,6 +27,11 @@ inline constexpr std::string_view kMismatchTag = "lvmctl-mismatch=";
   return std::filesystem::path{kStateDirectory} / "disks" / volume_group;
 }
 
+// The members of an md array, named by its UUID [P-COND-8].
+[[nodiscard]] inline std::filesystem::path array_record(std::string_view array_id) {
+  return std::filesystem::path{kStateDirectory} / "arrays" / array_id;
+}
+
 // A file in erasures_directory() with extents that hold data, and that become free without the
 // removal of a volume by lvmd. Each line has the UUID of a PV, the first extent, and the end.
 inline constexpr std::string_view kReleasedExtents = "released";
@@ -34,7 +39,7 @@ inline constexpr std::string_view kReleasedExtents = "released";
 // The script with-stand-in creates a device with this path, followed by the UUID of a PV.
 inline constexpr const char* kStandInPrefix = "/dev/mapper/lvmd-stand-in-";
 
-// The names under which lvmctl starts the programs lvmd-worker and lvmd-mounter.
+// The names under which lvmd-admin starts the programs lvmd-worker and lvmd-mounter.
 inline constexpr const char* kPvmoveName = "lvmd-pvmove";
 inline constexpr const char* kFsckName = "lvmd-fsck";
 

@@ -52,8 +52,8 @@ SnapshotTags parse_tags(const std::vector<std::string>& strings) {
       return std::string_view{string}.substr(tag.size());
     };
     if (string.starts_with(kBackupTag)) tags.backup_id = value(kBackupTag);
-    if (string.starts_with(kModeTag) && value(kModeTag) == kFiles) tags.mode = v1::MODE_FILES;
-    if (string.starts_with(kModeTag) && value(kModeTag) == kBlocks) tags.mode = v1::MODE_BLOCKS;
+    if (string == fmt::format("{}{}", kModeTag, kFiles)) tags.mode = v1::MODE_FILES;
+    if (string == fmt::format("{}{}", kModeTag, kBlocks)) tags.mode = v1::MODE_BLOCKS;
     if (string.starts_with(kFsTag)) tags.fs_type = value(kFsTag);
     if (string.starts_with(kScheduleTag)) tags.schedule = value(kScheduleTag);
     if (string.starts_with(kSourceTag)) tags.source = value(kSourceTag);

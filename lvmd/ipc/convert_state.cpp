@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <optional>
@@ -80,6 +81,9 @@ model::PhysicalVolume pv_from_proto(const internal::PhysicalVolume& from) {
                            .has_failed_leg = from.has_failed_leg(),
                            .has_shrunk = from.has_shrunk(),
                            .tags = {from.tags().begin(), from.tags().end()}};
+  const std::uint32_t worst = std::to_underlying(model::ArrayHealth::kDegraded);
+  to.array_finding = {static_cast<model::ArrayHealth>(std::min(from.array_health(), worst)),
+                      from.array_message()};
   to.free_areas.reserve(static_cast<std::size_t>(from.free_areas_extents_size()));
   for (const std::uint64_t area : from.free_areas_extents()) to.free_areas.push_back({area});
   return to;
@@ -210,6 +214,8 @@ internal::VolumeGroup to_proto_without_volumes(const model::VolumeGroup& group) 
     pv.set_hidden(from.hidden);
     pv.set_has_failed_leg(from.has_failed_leg);
     pv.set_has_shrunk(from.has_shrunk);
+    pv.set_array_health(std::to_underlying(from.array_finding.health));
+    pv.set_array_message(from.array_finding.message);
     pv.mutable_tags()->Assign(from.tags.begin(), from.tags.end());
   }
   return to;

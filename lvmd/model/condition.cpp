@@ -67,7 +67,7 @@ std::string describe_pool_problem(const std::string& name, const PoolCondition& 
 
 Condition condition_of_pool(const VolumeGroup& group, const LogicalVolume& pool) {
   if (pool.activation_failed)
-    return unusable("ThinPoolDamaged",
+    return unusable(kThinPoolDamaged,
                     fmt::format("LVM cannot activate thin pool {0}/{1}, probably because its "
                                 "metadata is damaged: run `lvmctl repair {0}/{1}`",
                                 group.name, pool.name));
@@ -75,19 +75,54 @@ Condition condition_of_pool(const VolumeGroup& group, const LogicalVolume& pool)
   if (health == PoolHealth::kOk) return {};
   // LVM does not check metadata that begins with zeroes, and the kernel takes it for new.
   if (health == PoolHealth::kTransactionMismatch && pool.pool_condition->kernel_transaction == 0)
-    return unusable("ThinPoolDamaged",
+    return unusable(kThinPoolDamaged,
                     fmt::format("thin pool {0}/{1} has lost the superblock of its metadata, so the "
                                 "kernel finds no volumes in it: run `lvmctl repair {0}/{1}`",
                                 group.name, pool.name));
   if (health == PoolHealth::kOutOfDataSpace)
     if (const Status grows = check_legs_can_grow(group, pool); !grows)
-      return degraded("ThinPoolDegraded",
+      return degraded(kThinPoolDegraded,
                       fmt::format("thin pool {}/{} is out of data space, and cannot grow while {}",
                                   group.name, pool.name, grows.error().message));
   std::string message = describe_pool_problem(group.name + "/" + pool.name, *pool.pool_condition);
   if (health == PoolHealth::kFailed || health == PoolHealth::kError)
     return unusable("ThinPoolFailed", std::move(message));
-  return degraded("ThinPoolDegraded", std::move(message));
+  return degraded(kThinPoolDegraded, std::move(message));
+}
+
+Condition condition_of_finding(const ArrayFinding& finding) {
+  switch (finding.health) {
+    case ArrayHealth::kOk:
+    case ArrayHealth::kNotice:
+      break;
+    case ArrayHealth::kSharedDrive:
+      return degraded("LegsShareDisk", finding.message);
+    case ArrayHealth::kBadBlocks:
+      return degraded("BadBlocks", finding.message);
+    case ArrayHealth::kRebuilding:
+      return degraded("ArrayRebuilding", finding.message);
+    case ArrayHealth::kDegraded:
+      return degraded("ArrayDegraded", finding.message);
+  }
+  return {};
+}
+
+// Unlike `lvchange --refresh`, both commands copy the whole leg, which may have writes of its own.
+std::string leg_remedy(const VolumeGroup& group, std::string_view disk) {
+  return fmt::format(
+      "for each of LVM's RAID volumes that `lvs --all --options +health_status {0}` shows as not "
+      "healthy, run `lvchange --rebuild {1} {0}/LV` if the disk works, or else add a disk with "
+      "`vgextend {0} NEW_DISK` and run `lvconvert --repair {0}/LV`",
+      group.name, disk);
+}
+
+bool has_leg_on(const VolumeGroup& group, const PhysicalVolume& pv) {
+  return std::ranges::any_of(group.logical_volumes, [&](const LogicalVolume& lv) {
+    return lv.is_redundant_raid() && std::ranges::any_of(lv.disks, [&](std::uint32_t disk) {
+             return disk < group.physical_volumes.size() &&
+                    group.physical_volumes[disk].id == pv.id;
+           });
+  });
 }
 
 Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) {
@@ -126,9 +161,29 @@ Condition condition_of_disks(const VolumeGroup& group, const LogicalVolume& lv) 
   return degraded(
       "LegFailed",
       "a mirror lacks a leg, so it cannot grow, and another failure may destroy the data: " +
-          (cause.is_healthy() ? "if that lasts, check the disks, and run `lvmctl disk "
-                                "reattach DISK` or `lvmctl disk replace OLD NEW`"
-                              : cause.message));
+          (cause.is_healthy() ? leg_remedy(group, "DISK") : cause.message));
+}
+
+Condition condition_of_arrays(const VolumeGroup& group, const LogicalVolume& lv) {
+  ArrayFinding worst;
+  for (const std::uint32_t disk : lv.disks)
+    if (disk < group.physical_volumes.size() &&
+        group.physical_volumes[disk].array_finding.health > worst.health)
+      worst = group.physical_volumes[disk].array_finding;
+  return condition_of_finding(worst);
+}
+
+Condition condition_of_damage(const VolumeGroup& group, const LogicalVolume& lv) {
+  const auto damage = find_value(lv.tags, kDamagedKey);
+  if (!damage) return {};
+  return unusable(
+      "VolumeDamaged",
+      fmt::format("the repair of its pool has {}: restore a backup, or run `lvmctl repair --accept "
+                  "{}/{}` and check the data",
+                  *damage == kOldCommit ? "taken an old state, so the volume may lack writes and "
+                                          "may have data of other volumes"
+                                        : "lost parts of the volume, which now read as zeroes",
+                  group.name, lv.name));
 }
 
 std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv) {
@@ -140,8 +195,9 @@ std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv)
   if (const LogicalVolume* const pool = group.find(lv.pool);
       pool != nullptr && !pool->pool_condition && !lv.skips_activation())
     return fmt::format(
-        "the volume is not active, and neither is its thin pool: run `lvmctl repair {}/{}`",
-        group.name, pool->name);
+        "its thin pool is starting, or was deactivated: try again in a moment, and run `vgchange "
+        "-ay {}` if that lasts",
+        group.name);
   return fmt::format("the volume is not active: activate it with `lvchange -ay -K {}{}/{}`",
                      needs_partial_activation(lv) ? "--activationmode partial " : "", group.name,
                      lv.name);
@@ -150,13 +206,13 @@ std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv)
 Condition condition_of_copies(const VolumeGroup& group, const LogicalVolume& lv) {
   if (group.tags.empty() || std::ranges::count(group.tags, std::string{kMismatchTag} + lv.id) == 0)
     return {};
-  return degraded("CopiesDiffer",
+  return degraded(kCopiesDiffer,
                   "the last scrub has found differences between the copies of a mirror: check the "
                   "disks and the data. If one disk is at fault, detach it, replace it and scrub "
                   "again; otherwise run `lvmctl scrub --repair`");
 }
 
-// A repair of the pool leaves this state if it is interrupted, or if a disk is missing.
+// The repair of a pool on LVM's RAID 1 leaves this state.
 Condition condition_of_metadata(const VolumeGroup& group, const LogicalVolume& pool) {
   const LogicalVolume* const data = group.find(pool.name + "_tdata");
   const LogicalVolume* const metadata = group.find(pool.name + "_tmeta");
@@ -165,7 +221,7 @@ Condition condition_of_metadata(const VolumeGroup& group, const LogicalVolume& p
     return {};
   return degraded("MetadataNotMirrored",
                   fmt::format("the data of thin pool {0}/{1} is mirrored, but its metadata is not: "
-                              "run `lvmctl repair {0}/{1}`",
+                              "run `lvconvert --type raid1 --mirrors 1 {0}/{1}_tmeta`",
                               group.name, pool.name));
 }
 
@@ -208,7 +264,7 @@ std::string_view to_string(Condition::State state) {
 }
 
 Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
-  const std::string_view name = pv.paths.empty() ? short_id(pv.id) : pv.paths.front();
+  const std::string name = pv.name();
   if (pv.hidden)
     return unusable(
         "DiskHidden",
@@ -216,6 +272,10 @@ Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
                     "has changed: import the devices with `lvm vgimportdevices --yes {1}`, or, if "
                     "that reports a missing PV, with `lvm lvmdevices --yes --adddev {0}`",
                     name, group.name));
+  if (pv.missing && pv.paths.empty() && has_leg_on(group, pv))
+    return unusable("DiskMissing",
+                    fmt::format("disk {0} is missing: {1}. Then run `lvmctl disk remove {0}`", name,
+                                leg_remedy(group, "DISK")));
   if (pv.missing && pv.paths.empty())
     return unusable(
         "DiskMissing",
@@ -234,9 +294,8 @@ Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
                     name));
   if (pv.has_failed_leg)
     return degraded("DiskFailed",
-                    fmt::format("disk {0} has had IO errors: run `lvmctl disk replace {0} "
-                                "NEW_DISK`, or `lvmctl disk reattach {0}` if it works again",
-                                name));
+                    fmt::format("disk {} has had IO errors: {}", name, leg_remedy(group, name)));
+  if (pv.array_finding.health > ArrayHealth::kNotice) return condition_of_finding(pv.array_finding);
   if (std::ranges::count(pv.tags, kRemovalTag) != 0)
     return degraded(
         "DiskBeingRemoved",
@@ -249,7 +308,7 @@ Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
 Condition condition_of(const VolumeGroup& group, const LogicalVolume& lv,
                        const std::set<Fault>& faults) {
   const LogicalVolume* const pool = lv.role == LvRole::kThinPool ? &lv : group.find(lv.pool);
-  Condition found = condition_of_disks(group, lv);
+  Condition found = worse(condition_of_disks(group, lv), condition_of_arrays(group, lv));
   if (pool != nullptr) {
     // A pool that accepts no writes matters more than a lost leg. A volume cannot be reconnected
     // to a damaged pool.
@@ -264,6 +323,7 @@ Condition condition_of(const VolumeGroup& group, const LogicalVolume& lv,
               unusable("SnapshotInvalid", fmt::format("the snapshot has run out of space or had an "
                                                       "IO error: run `lvmctl remove --force {}/{}`",
                                                       group.name, lv.name)));
+  found = worse(std::move(found), condition_of_damage(group, lv));
   if (pool == &lv) found = worse(std::move(found), condition_of_metadata(group, lv));
   found = worse(std::move(found), condition_of_content(group, lv, faults));
   return worse(std::move(found), condition_of_copies(group, pool != nullptr ? *pool : lv));
@@ -279,6 +339,17 @@ Status check_accessible(const VolumeGroup& group, const LogicalVolume& lv) {
                                           : reason::kPoolUnavailable);
   failure.error().code = Code::kFailedPrecondition;
   return std::move(failure).because(reason::kVolumeInactive);
+}
+
+Status check_current(const VolumeGroup& group) {
+  for (const PhysicalVolume& pv : group.physical_volumes)
+    for (const Array& array : pv.arrays)
+      if (array.is_outdated)
+        return fail(Code::kUnavailable, "lvmd does not use volume group {}, because {}", group.name,
+                    describe_outdated(array))
+            .because(reason::kVolumeGroupUnavailable)
+            .with(key::kVg, group.name);
+  return {};
 }
 
 Status check_legs_can_grow(const VolumeGroup& group, const LogicalVolume& lv) {

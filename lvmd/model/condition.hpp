@@ -27,6 +27,9 @@ struct Condition {
 };
 
 // The reasons that callers distinguish.
+inline constexpr std::string_view kCopiesDiffer = "CopiesDiffer";
+inline constexpr std::string_view kThinPoolDamaged = "ThinPoolDamaged";
+inline constexpr std::string_view kThinPoolDegraded = "ThinPoolDegraded";
 inline constexpr std::string_view kDiskReconnected = "DiskReconnected";
 inline constexpr std::string_view kVolumeInactive = "VolumeInactive";
 
@@ -43,6 +46,9 @@ inline constexpr std::string_view kVolumeInactive = "VolumeInactive";
 // Returns an error with the condition's message if the block device is unusable. It is
 // FailedPrecondition if the volume is merely inactive, and otherwise Unavailable.
 [[nodiscard]] Status check_accessible(const VolumeGroup& group, const LogicalVolume& lv);
+
+// Returns Unavailable if an array below the group runs on a stale member [P-COND-8].
+[[nodiscard]] Status check_current(const VolumeGroup& group);
 
 // Returns Unavailable while a leg of this RAID volume or pool has failed. The kernel can forget the
 // writes to space that is added then, and would not copy them to the leg when it returns (ADR 56).

@@ -153,9 +153,15 @@ struct LogicalVolume {
 
   [[nodiscard]] bool is_active() const { return device && device->live_table; }
   [[nodiscard]] bool is_visible() const { return role != LvRole::kInternal; }
-  // The temporary mirror that pvmove creates.
   // LVM's activation skip flag: only `lvchange -ay -K` activates the volume.
   [[nodiscard]] bool skips_activation() const { return attr.ends_with('k'); }
+  // The space that LVM reserves for the repair of a pool. It has no data.
+  [[nodiscard]] bool is_pool_spare() const { return name.ends_with("_pmspare"); }
+  // One of LVM's RAID volumes, other than RAID 0.
+  [[nodiscard]] bool is_redundant_raid() const {
+    return segment_type.starts_with("raid") && !segment_type.starts_with("raid0");
+  }
+  // The temporary mirror that pvmove creates.
   [[nodiscard]] bool is_pvmove() const { return attr.starts_with('p'); }
   // An image of a RAID volume or of a mirror.
   [[nodiscard]] bool is_leg() const {

@@ -1,6 +1,7 @@
 model_deps = [base_dep]
 model = static_library(
   'model',
+  'array.cpp',
   'capacity/autoextend.cpp',
   'capacity/available.cpp',
   'capacity/metadata_space.cpp',

@@ -3,7 +3,13 @@
 #include <algorithm>
 #include <numeric>
 
+#include "lib/base/disks.hpp"
+
 namespace lvmd::model {
+
+std::string PhysicalVolume::name() const {
+  return paths.empty() ? std::string{short_id(id)} : paths.front();
+}
 namespace {
 
 Bytes sum(const VolumeGroup& group, Extents PhysicalVolume::* which) {

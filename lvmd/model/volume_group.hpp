@@ -10,6 +10,7 @@
 
 #include "lib/base/clock.hpp"
 #include "lib/base/result.hpp"
+#include "lvmd/model/array.hpp"
 #include "lvmd/model/logical_volume.hpp"
 #include "lvmd/model/units.hpp"
 
@@ -39,6 +40,12 @@ struct PhysicalVolume {
   // The disk is too small for the extents of the PV.
   bool has_shrunk = false;
   std::vector<std::string> tags{};
+  // The md arrays below the PV, which are not sent to other processes, and their examination.
+  std::vector<Array> arrays{};
+  ArrayFinding array_finding{};
+
+  // The name for messages and for `lvmctl disk`.
+  [[nodiscard]] std::string name() const;
 
   friend bool operator==(const PhysicalVolume&, const PhysicalVolume&) = default;
 };

@@ -18,12 +18,7 @@ lvmd_server = executable(
 )
 executable('lvmd-worker', 'worker.cpp', dependencies: worker_dep, kwargs: program_options)
 executable('lvmd-observer', 'observer.cpp', dependencies: observer_dep, kwargs: program_options)
-executable(
-  'lvmd-inspect',
-  'inspect.cpp',
-  dependencies: [state_dep, mount_table_dep, json_dep],
-  kwargs: program_options,
-)
+executable('lvmd-admin', 'admin.cpp', dependencies: admin_dep, kwargs: program_options)
 executable('lvmd-mounter', 'mounter.cpp', dependencies: mounter_dep, kwargs: program_options)
 executable('lvmd-mover', 'mover.cpp', dependencies: mover_dep, kwargs: program_options)
 executable(

@@ -1,5 +1,5 @@
 supervisor_args = ['-DLVMD_LIBEXECDIR="' + libexecdir + '"']
-supervisor_deps = [config_dep, http_dep, ipc_dep, systemd_dep, seccomp_dep, cli_dep]
+supervisor_deps = [config_dep, http_dep, ipc_dep, systemd_dep, seccomp_dep, cli11_dep]
 supervisor = static_library(
   'supervisor',
   'child.cpp',

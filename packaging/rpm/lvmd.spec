@@ -6,6 +6,7 @@ Summary: Service that manages LVM volumes for Kubernetes and other clients
 License: Apache-2.0
 Requires: lvm2 >= 2.03.11, device-mapper-persistent-data, systemd, systemd-udev, kmod, curl, e2fsprogs, xfsprogs
 Recommends: ca-certificates
+Suggests: mdadm
 
 %global debug_package %{nil}
 %global __os_install_post %{nil}

@@ -7,7 +7,7 @@ reconciler_app_deps = [
   reconciler_moves_dep,
   reconciler_orphans_dep,
   reconciler_snapshots_dep,
-  cli_dep,
+  cli11_dep,
   prometheus_dep,
 ]
 reconciler_app = static_library(

@@ -4,7 +4,7 @@ executable(
   files('client_main.cpp', 'measure.cpp'),
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [contract_client_dep, cli_dep, fmt_dep],
+  dependencies: [contract_client_dep, cli11_dep, fmt_dep],
   install: true,
   install_dir: libexecdir / 'bench',
 )

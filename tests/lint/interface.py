@@ -18,11 +18,17 @@ LIST = ROOT / "tests/lint/interface.txt"
 _PROGRAMS = {"lvmd": "lvmd", "reconciler": "lvmd-reconciler", "csi_controller": "csi-controller",
              "lvmctl": "lvmctl"}
 _METRIC = r'"((?:lvmd|topolvm|controller_runtime)_[a-z_]+)"'
-_FLAG = re.compile(r'(?:add_subcommand\(\s*"|\bcommand\(\s*\w+, "|"(?:-\w,)?(?=--\w))([\w-]+)"')
+_FLAG = re.compile(r'(?:add_subcommand\(\s*"|(?:\b|_)command\(\s*\w+,\s+"|\badd\("|"(?:-\w,)?(?=--\w))([\w-]+)"')
 _LABEL = re.compile(r'\.name = "([a-z_]+)", \.value|\{\{?"([a-z_]+)", |(\w+)=\\"')
 _YAML_KEY = re.compile(
     r'(?:\b(?:text|required_text|boolean|number|whole_number|words|items|mapping|mappings)\('
     r'|\bread_\w+\(\*?\w+, )"([a-z][a-z-]*)"')
+
+
+def _program_of(file: Path) -> str:
+    if file.is_relative_to("lib/cli") or file.is_relative_to("lvmd/admin"):
+        return "lvmctl"
+    return _PROGRAMS.get(file.parts[0], "")
 
 
 def read(root: Path = ROOT) -> set[str]:
@@ -33,10 +39,9 @@ def read(root: Path = ROOT) -> set[str]:
             found |= set(_protos((root / file).read_text(encoding="utf-8")))
         elif file.suffix == ".yaml" and file.parts[:2] == ("packaging", "kubernetes"):
             found |= set(crd_fields((root / file).read_text(encoding="utf-8")))
-        elif file.suffix in CPP and file.parts[0] in _PROGRAMS:
+        elif file.suffix in CPP and (program := _program_of(file)):
             text = (root / file).read_text(encoding="utf-8")
-            program = _PROGRAMS[file.parts[0]]
-            if "<CLI/CLI.hpp>" in text:
+            if "<CLI/CLI.hpp>" in text or "CLI::App" in text:
                 found |= {f"flag {program} {name}" for name in _FLAG.findall(text)}
             if "prometheus" in text:
                 found |= set(metrics(text, program))

@@ -33,7 +33,7 @@ LIBRARIES = (
     Library("libcrypto", "crypto_dep", r"openssl/.+", r"libcrypto"),
     Library("libcurl", "curl_dep", r"curl/.+", r"libcurl"),
     Library("nlohmann-json", "json_dep", r"nlohmann/.+", r""),
-    Library("CLI11", "cli_dep", r"CLI/.+", r""),
+    Library("CLI11", "cli11_dep", r"CLI/.+", r""),
     Library("prometheus-cpp", "prometheus_dep", r"prometheus/.+", r"libprometheus-cpp-.+"),
 )
 

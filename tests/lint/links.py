@@ -14,7 +14,7 @@ _MODULES = {
     "lvmd": ("lvmd/volumes/launcher", "lvmd/mounts/launcher", "lvmd/transfers/launcher"),
     "lvmd-server": ("lvmd/server", "lvmd/csi_node", "lvmd/transfers/service"),
     "lvmd-health": ("lib/client",),
-    "lvmd-inspect": ("lvmd/lvm/state", "lvmd/filesystem/mount_table"),
+    "lvmd-admin": ("lvmd/admin",),
     "lvmd-worker": ("lvmd/volumes/worker",),
     "lvmd-observer": ("lvmd/volumes/observer",),
     "lvmd-mounter": ("lvmd/mounts/mounter",),

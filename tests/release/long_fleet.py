@@ -82,12 +82,10 @@ def test_the_playbook_installs_and_then_upgrades_one_node_at_a_time(
     assert shell(second, _RUNNING) == f"lvmd {PREVIOUS}"
     first.write_file("/etc/topolvm/lvmd.yaml", configuration)
 
-    for node in nodes:
-        shell(node, "sed -i '/default: true/a\\    lvcreate-options: [--type=raid1, --mirrors=1]' /etc/topolvm/lvmd.yaml")
     assert play(lvmd_version=VERSION) == {"node-a": (1, 0), "node-b": (2, 0)}
     for node in nodes:
         assert shell(node, f"{_RUNNING}; {_FILE}").split() == ["lvmd", VERSION, "hello"]
-        assert shell(node, "lvs --all --noheadings -o segtype lvmd/pool0_tdata") == "raid1"
+        assert shell(node, "pvs --noheadings -o pv_name").startswith("/dev/md")
     # The role keeps a file that differs from the server's, as it would after an exchange of the key.
     shell(first, "sed -i '1i # kept' /etc/apt/sources.list.d/lvmd.sources")
     assert play() == {"node-a": (0, 0), "node-b": (0, 0)}
@@ -105,7 +103,7 @@ def test_cloud_init_sets_up_a_node_at_its_first_boot(start: Callable[..., Machin
     node.reboot()
     shell(node, "cloud-init status --wait || { tail -50 /var/log/cloud-init-output.log; exit 1; }")
     assert shell(node, f"lvmctl status; {_VOLUME}; {_FILE}").endswith("hello")
-    assert shell(node, "lvs --all --noheadings -o segtype lvmd/pool0_tdata") == "raid1"
+    assert shell(node, "pvs --noheadings -o pv_name").startswith("/dev/md")
     shell(node, "test -S /var/lib/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock")
 
 

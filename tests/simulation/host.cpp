@@ -3,8 +3,8 @@
 namespace lvmd::simulation {
 namespace {
 
-using ctl::LocalStep;
-using ctl::MoveCommand;
+using cli::LocalStep;
+using cli::MoveCommand;
 
 const char* check(const Host& before, const Host& after) {
   const Volume& copy = after.copy;
@@ -65,7 +65,7 @@ bool run_round(Host& host) {
 }
 
 // Returns false if lvmd refuses the step.
-bool run_step(const ctl::LocalPlan& plan, Host& host, const char*& violation) {
+bool run_step(const cli::LocalPlan& plan, Host& host, const char*& violation) {
   if (plan.step == LocalStep::kRound) return run_round(host);
   if (plan.step == LocalStep::kSource) return host.source.execute(plan.end);
   if (plan.step == LocalStep::kCopy) return host.copy.execute(plan.end);
@@ -89,12 +89,12 @@ bool continue_command(Host& host, const char*& violation) {
       end_command(host, LocalStep::kRound);
     return true;
   }
-  const ctl::LocalMoveObserved observed{
+  const cli::LocalMoveObserved observed{
       .name = kSourceName,
       .source = host.is_source_renamed ? std::nullopt : host.source.state(),
       .copy = host.copy.state()};
-  const ctl::LocalPlan plan =
-      observed.source || observed.copy ? plan_local_move(host.command, observed) : ctl::LocalPlan{};
+  const cli::LocalPlan plan =
+      observed.source || observed.copy ? plan_local_move(host.command, observed) : cli::LocalPlan{};
   if (host.command == MoveCommand::kForceCancel &&
       (host.source.is_retired || host.copy.is_complete))
     host.is_forced = true;

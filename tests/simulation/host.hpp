@@ -1,7 +1,7 @@
 // `lvmctl move` between two classes of one host, and the person who runs it.
 #pragma once
 
-#include "lvmctl/move_plan.hpp"
+#include "lvmctl/volumes/move_plan.hpp"
 #include "tests/simulation/explorer.hpp"
 #include "tests/simulation/volumes.hpp"
 
@@ -17,11 +17,11 @@ struct Host {
 
   // The command, and its memory.
   bool is_running = true;
-  ctl::MoveCommand command = ctl::MoveCommand::kMove;
+  cli::MoveCommand command = cli::MoveCommand::kMove;
   Round round{};
   bool is_without_rounds = false;
   // How the last command has ended. kRound stands for an error or a kill.
-  ctl::LocalStep outcome = ctl::LocalStep::kRound;
+  cli::LocalStep outcome = cli::LocalStep::kRound;
   bool is_forced = false;
 };
 

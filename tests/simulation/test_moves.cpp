@@ -228,7 +228,7 @@ TEST_CASE("lvmctl keeps an accepted copy when its source returns [P-MOVE-9]") {
     REQUIRE(run.take(event));
   run.settle();
   CHECK(run.violation() == nullptr);
-  CHECK(run.state().outcome == ctl::LocalStep::kRefuseCopyInUse);
+  CHECK(run.state().outcome == cli::LocalStep::kRefuseCopyInUse);
   CHECK(run.state().copy.is_writable());
 }
 

@@ -82,7 +82,7 @@ TEST_CASE("a source is not retired for a target whose Node is gone [C-MOVE-3]") 
 
 TEST_CASE("a repeated lvmctl move keeps a filled copy acceptable [P-MOVE-8]") {
   const v1::Checkpoint at = to_proto({.has_rounds = true, .is_filled = true, .base = kSourceImage});
-  CHECK(ctl::with_full_check(at, 8).SerializeAsString() == at.SerializeAsString());
+  CHECK(cli::with_full_check(at, 8).SerializeAsString() == at.SerializeAsString());
 }
 
 TEST_CASE("no source is linked before all targets have their volumes [C-MOVE-2]") {
@@ -124,7 +124,7 @@ TEST_CASE("a target keeps only its last snapshot, and asks only a source that se
   CHECK(client::unused_snapshots(*target.volume) == std::vector<std::string>{"1"});
   CHECK(client::plan_target(target).step == EndStep::kRemoveSnapshots);
   CHECK(plan_local_move(
-            ctl::MoveCommand::kMove,
+            cli::MoveCommand::kMove,
             {.name = kSourceName, .source = state_of({.exists = true}), .copy = target.volume})
             .end == EndStep::kRemoveSnapshots);
   target.volume->clear_snapshots();
@@ -261,7 +261,7 @@ TEST_CASE("a repeated lvmctl move compares the whole copy again [P-MOVE-5]") {
     at.set_position(kSize + 1);
   }
   v1::RoundRequest request;
-  *request.mutable_checkpoint() = ctl::with_full_check(at, kSize);
+  *request.mutable_checkpoint() = cli::with_full_check(at, kSize);
   const v1::RoundOffer offer = client::plan_offer(source, kSourceName, request);
   CHECK(offer.stream().check() == v1::Stream::CHECK_ALL);
   CHECK(offer.stream().position() <= kSize);
@@ -269,18 +269,18 @@ TEST_CASE("a repeated lvmctl move compares the whole copy again [P-MOVE-5]") {
 }
 
 TEST_CASE("lvmctl starts again after an expansion, and leaves the moves of a cluster [P-MOVE-9]") {
-  using ctl::LocalStep;
-  ctl::LocalMoveObserved seen{.name = kSourceName,
+  using cli::LocalStep;
+  cli::LocalMoveObserved seen{.name = kSourceName,
                               .source = state_of({.exists = true, .is_sealed = true}),
                               .copy = state_of({.exists = true, .is_target = true})};
   seen.source->set_size_bytes(2);
-  CHECK(plan_local_move(ctl::MoveCommand::kMove, seen).step == LocalStep::kDiscardCopy);
+  CHECK(plan_local_move(cli::MoveCommand::kMove, seen).step == LocalStep::kDiscardCopy);
   // Version 0.2.0 completed a copy before it retired the source.
   seen.copy->set_complete(true);
-  CHECK(plan_local_move(ctl::MoveCommand::kMove, seen).end == EndStep::kRetire);
+  CHECK(plan_local_move(cli::MoveCommand::kMove, seen).end == EndStep::kRetire);
   seen.copy.reset();
   seen.is_foreign = true;
-  for (const auto command : {ctl::MoveCommand::kMove, ctl::MoveCommand::kCancel})
+  for (const auto command : {cli::MoveCommand::kMove, cli::MoveCommand::kCancel})
     CHECK(plan_local_move(command, seen).step == LocalStep::kRefuseOldCopy);
 }
 

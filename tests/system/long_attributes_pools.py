@@ -7,7 +7,7 @@ import re
 import pytest
 
 from .csi_node import ok
-from .lvmctl_host import FAILED, REPOSITORIES, repository
+from .lvmctl_host import FAILED, REPOSITORIES, UNAVAILABLE, repository
 from .pool_node import CLASSES, NO_SPACE_TIMEOUT, PoolHost
 from .pool_node import host, shared  # noqa: F401 (fixtures)
 
@@ -244,8 +244,9 @@ def test_a_repaired_pool_has_its_data_and_uses_extensions(host: PoolHost, source
     host.reconfigure(CLASSES)
     host.until("lvmctl status | grep 'lvmctl repair vg/growing'")
     host.shell("sleep 6")  # The observer checks the reserve every 5 s.
-    host.ctl("repair vg/growing --yes")
+    host.ctl("repair vg/growing --yes --allow-old-commit", FAILED if pointer == 8 else 0)
     assert host.shell(content) == before
+    host.ctl("repair a --accept --yes")
     host.shell("lvextend -q -L 256M vg/growing; dd if=/dev/zero of=/dev/vg/a bs=1M count=160 oflag=direct & "
                "while kill -0 $! 2>/dev/null; do ! dmesg | grep out-of-data-space || exit; sleep 1; done; wait $!")
     host.shell("lvextend -q --poolmetadatasize 8M vg/growing")
@@ -260,9 +261,72 @@ def test_the_repair_does_not_let_the_kernel_replace_a_superblock_of_zeroes(host:
     before = host.shell("md5sum /dev/vg/a")
     for _ in range(2):
         damage_metadata(host, "zero", 8)
-        host.ctl("repair vg/growing --yes")
+        host.ctl("repair vg/growing --yes --allow-old-commit", FAILED)
         assert host.shell("md5sum /dev/vg/a") == before
     host.restart()
+
+
+def test_a_repair_searches_for_an_old_commit_only_on_request(host: PoolHost) -> None:
+    """In the commit with the most chunks, `a` still has those that `b` has got since. [P-DISK-11]"""
+    host.reconfigure(CLASSES.replace(", autoextend: {}", ""))
+    for name in "ab":
+        host.ctl(f"create {name} 32Mi --class growing")
+    host.shell("dd if=/dev/zero of=/dev/vg/a bs=64K count=380 conv=fsync && blkdiscard -f /dev/vg/a && "
+               "vgchange -an vg && vgchange -ay vg && "
+               "yes secret | dd of=/dev/vg/b bs=64K count=300 iflag=fullblock conv=fsync")
+    damage_metadata(host, "urandom", 8)
+    before = host.shell("vgs -o seqno vg")
+    assert "--allow-old-commit" in host.ctl("repair vg/growing --yes", FAILED).errors
+    assert host.shell("vgs -o seqno vg") == before
+    run = host.ctl("repair vg/growing --yes --allow-old-commit", FAILED)
+    assert "DATA OF OTHER VOLUMES" in run.out
+    host.restart()
+    host.refuses("mount a", UNAVAILABLE, "data of other volumes", "--accept")
+
+
+# Prints the block of the first leaf of the volume with this thin id, if it has several leaves.
+_FIRST_LEAF = """python3 - <<'END'
+import struct
+with open("/dev/mapper/vg-growing_tmeta", "rb") as device:
+    def values(block):
+        device.seek(block * 4096)
+        node = device.read(4096)
+        count, room = struct.unpack_from("<II", node, 16)
+        return dict(zip(struct.unpack_from(f"<{count}Q", node, 32),
+                        struct.unpack_from(f"<{count}Q", node, 32 + 8 * room)))
+    print(values(values(struct.unpack_from("<Q", device.read(4096), 320)[0])[%s])[0])
+END"""
+
+
+def test_a_repair_names_the_damaged_volume_and_keeps_the_others(host: PoolHost) -> None:
+    """[P-DISK-11]"""
+    host.reconfigure(CLASSES.replace(", autoextend: {}", ""))
+    for name in "ab":
+        host.ctl(f"create {name} 40Mi --class growing")
+    host.shell("dd if=/dev/urandom of=/dev/vg/a bs=1M count=40 iflag=fullblock oflag=direct conv=fsync && for n in {0..19}; "
+               "do dd if=/dev/urandom of=/dev/vg/b bs=64K seek=$n count=1 conv=fsync; done")
+    content = "md5sum /dev/vg/b; tail -c 16M /dev/vg/a | md5sum"
+    before = host.shell(content)
+    leaf = int(host.shell(_FIRST_LEAF % host.shell("lvs --noheadings -o thin_id vg/a")))
+    *_, disk, start = host.shell("dmsetup table vg-growing_tmeta").split()
+    host.shell("systemctl stop lvmd; udevadm settle; vgchange -an vg && "
+               f"dd if=/dev/urandom of=/dev/block/{disk} seek={int(start) + 8 * leaf} count=8 conv=fsync")
+    errors = host.ctl("repair vg/growing --yes", FAILED).errors
+    assert "--accept vg/a" in errors and "vg/b" not in errors
+    assert host.shell(content) == before
+    host.restart()
+    assert "unusable: a\n" in host.ctl("status", FAILED).out
+    host.refuses("clone a copy", UNAVAILABLE, "--accept")
+    host.ctl("repair a --accept --yes")
+    host.until("lvmctl status")
+
+
+def test_a_pool_that_is_not_active_yet_needs_no_repair(host: PoolHost) -> None:
+    """As in the first seconds of a boot. [P-COND-3]"""
+    host.ctl("create a 32Mi --class growing")
+    host.until("vgchange -an vg")
+    host.until("lvmctl list | grep inactive")
+    assert "repair" not in host.refuses("mount a --format ext4", FAILED, "is starting").errors
 
 
 def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:

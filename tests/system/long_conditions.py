@@ -95,9 +95,13 @@ def test_a_pool_lacks_its_superblock_at_boot(source: str) -> None:
         assert command in claim.stage().message and command in condition(claim)
         host.ctl("create beside 8Mi")
 
-        host.change(command)
+        assert "--allow-old-commit" in host.ctl(f"{command.removeprefix('lvmctl ')} --yes", FAILED).errors
+        host.change(f"{command} --allow-old-commit", FAILED)
         host.await_health()
         assert host.shell(content) == before
+        assert "--accept" in claim.stage().message
+        for name in (claim.name, "copy", "empty"):
+            host.change(f"repair {name} --accept")
         start(claim)
         host.assert_works(claim)
         host.ctl("create more 8Mi --class thin")

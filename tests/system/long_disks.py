@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
-from tests import documents
-
-from .disk_host import DISKS, DiskHost, disk_host
+from .disk_host import DISKS, LVM_RAID, DiskHost, disk_host
 from .lvmctl_host import CONFIG, FAILED, GIB, MIB, MOUNTS, NOT_FOUND, STOP, UNAVAILABLE, USAGE
-
-_MIRROR = "--mirror --pool-size 64Mi"
 
 
 def begin(host: DiskHost, words: str, moving: str) -> None:
@@ -37,41 +35,12 @@ def assert_intact(host: DiskHost, name: str, checksum: str) -> None:
     assert host.checksum(name) == checksum
 
 
-def test_the_guide_replaces_a_disk() -> None:
-    """[P-DISK-1, P-DISK-2, P-DISK-6, P-DISK-8]"""
-    with disk_host(0) as host:
-        def follow(name: str, old: int = 0, new: int = 0) -> str:
-            output = host.shell(
-                f"set -e; DISK={DISKS[0]} SECOND_DISK={DISKS[1]} OLD_DISK={DISKS[old]} "
-                f"NEW_DISK={DISKS[new]}\n"
-                'lvmctl() { case "$*" in status) command lvmctl status || true; return ;; '
-                'setup*) set -- "$@" --pool-size 256Mi --yes ;; '
-                '*list | *dry-run) ;; *) set -- "$@" --yes ;; esac; command lvmctl "$@"; }\n'
-                + documents.block(name))
-            print(output)
-            return output
-
-        follow("disks-mirror")
-        checksum = host.fill("data")
-        host.ctl("create thick 16Mi")
-        host.pull(DISKS[0])
-        host.await_status("is missing")
-        assert "data0" in follow("disks-status")
-        follow("disks-replace", 0, 2)
-        follow("disks-remove", 1, 3)
-        assert "All copies are equal" in follow("disks-scrub")
-        assert host.serials() == ["data2", "data3"]
-        host.assert_mirrored()
-        assert_intact(host, "data", checksum)
-
-
 def test_plans_refuse_what_would_fail_later() -> None:
     """[P-DISK-1, P-DISK-2, P-DISK-9]"""
     with disk_host(0) as host:
-        host.refuses(f"setup --mirror --disk {DISKS[0]}", USAGE, "two disks")
         both = f"setup --disk {DISKS[0]} --disk {DISKS[1]}"
-        assert "if one disk fails" in host.ctl(f"{both} --dry-run").out
-        assert "if one disk fails" not in host.change(f"{both} --mirror --pool-size 128Mi")
+        assert "if one disk fails" in host.change(f"{both} --pool-size 128Mi")
+        host.shell("lvcreate -qy --type raid1 --nosync -L 128M -n twice lvmd")
         small, coarse = (host.shell(f"truncate -s 100M /run/{size}; losetup -fb {size} --show /run/{size}")
                          for size in (512, 4096))
         before = host.shell("vgs -o seqno")
@@ -93,7 +62,7 @@ def test_plans_refuse_what_would_fail_later() -> None:
 
 
 @pytest.mark.parametrize(("disks", "options", "moving"), [
-    (1, "--pool-size 64Mi", "pool0_tdata"), (2, _MIRROR, "pool0_tdata_rimage_0")])
+    (1, "--pool-size 64Mi", "pool0_tdata"), (2, LVM_RAID, "pool0_tdata_rimage_0")])
 def test_a_pool_fills_while_it_moves(disks: int, options: str, moving: str) -> None:
     """[P-DISK-3, P-DISK-4, P-DISK-5]"""
     with disk_host(disks, options) as host:
@@ -110,7 +79,7 @@ def test_a_pool_fills_while_it_moves(disks: int, options: str, moving: str) -> N
         host.shell(f"cmp -i 20M -n 200M /dev/zero {DISKS[0]}")
         host.await_all_well()
         if disks == 2:
-            host.assert_mirrored()
+            host.assert_legs_in_sync()
         else:
             # No free extent has a part of the aborted copy.
             host.shell(f"lvcreate -Zn -Wn -l 100%FREE -n rest vg $(realpath {DISKS[2]}):0-99 && "
@@ -135,7 +104,7 @@ def test_a_power_cut_and_a_kill_interrupt_a_removal() -> None:
         assert (host.checksum("data"), host.checksum("thin")) == (thick, thin)
 
         begin(host, f"disk remove {DISKS[0]}", "pool0_tdata")
-        host.shell("pkill -9 -x 'lvmctl|lvmd-pvmove'")
+        host.shell("pkill -9 -x 'lvmd-admin|lvmd-pvmove'")
         assert end(host) != 0
         host.change(f"disk remove {DISKS[0]}")
         assert "Nothing" in host.change(f"disk remove {DISKS[0]}")
@@ -148,17 +117,17 @@ def test_a_power_cut_and_a_kill_interrupt_a_removal() -> None:
 @pytest.mark.parametrize("dying", [0, 2])
 def test_a_disk_dies_during_a_move(dying: int) -> None:
     """[P-DISK-3, P-DISK-6]"""
-    with disk_host(2, _MIRROR) as host:
+    with disk_host(2, LVM_RAID) as host:
         checksum = host.fill("data")
         begin(host, f"disk replace {DISKS[0]} {DISKS[2]}", "pool0_tdata_rimage_0")
         host.pull(DISKS[dying])
         assert end(host) != 0
         if dying == 0:
-            assert "LOST" not in host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
+            host.replace_legs(DISKS[0], DISKS[2])
         else:
             assert "LOST" not in host.change(f"disk remove {DISKS[2]}")
             host.change(f"disk reattach {DISKS[0]}")
-        host.assert_mirrored()
+        host.assert_legs_in_sync()
         assert_intact(host, "data", checksum)
 
 
@@ -179,12 +148,15 @@ def test_unreadable_sectors_are_not_copied_in_silence() -> None:
         host.shell(f"dmsetup load old <<<'{table}{second + 8} {409600 - second - 8} linear {DISKS[0]} "
                    f"{second + 2056}' && dmsetup resume old")
         command = f"disk replace /dev/mapper/old {DISKS[2]} --yes"
-        assert "cannot read parts of plain," in host.ctl(command, FAILED).errors
+        errors = host.ctl(command, FAILED).errors
+        assert "cannot read parts of plain, twice" in errors and "Unreadable sectors" in errors
+        host.shell(re.findall("`(lvconvert .*?)`", errors)[0] + " --yes")
+        host.until("dmsetup status vg-twice | grep ' AA '")
         host.ctl("remove --force --yes plain")
         host.shell("lvremove -y -S 'lv_name=~^e7a5' vg")
         assert "cannot erase" in host.ctl(command, FAILED).errors
         host.ctl(f"{command} --force")
-        host.assert_mirrored()
+        host.assert_legs_in_sync()
         for leg in host.shell("ls /dev/mapper/vg-twice_rimage_*").split():
             host.shell(f"cmp /run/data {leg}")
 
@@ -220,17 +192,20 @@ def test_a_dead_disk_without_a_mirror_costs_only_its_volumes(disks: int) -> None
             host.change(f"setup --disk {DISKS[0]}")
 
 
-def test_a_leg_returns_and_a_host_starts_without_one() -> None:
-    """[P-COND-2, P-DISK-1, P-DISK-6]"""
-    with disk_host(2, _MIRROR) as host:
+def test_a_leg_that_returns_waits_for_a_person() -> None:
+    """It may have writes of its own. [P-COND-2, P-DISK-6]"""
+    with disk_host(2, LVM_RAID) as host:
         claims = [host.pod(), host.pod("32Mi")]
         host.await_all_well()
         host.pull(DISKS[1])
         for claim in claims:
             host.assert_works(claim)
-        host.await_status("is missing")
+        assert "--force" not in host.await_status("is missing")
         host.attach(DISKS[1])
-        host.assert_mirrored()
+        command = host.advice("lvchange --rebuild /dev")
+        for name in (claims[1].name, "pool0_tdata", "pool0_tmeta"):
+            host.shell(f"{command.replace('/LV', f'/{name}')} --yes")
+        host.assert_legs_in_sync()
 
         host.shell(f"sync; dd if=/dev/zero of={DISKS[0]} bs=1M count=1 conv=fsync")
         host.machine.cut_power()
@@ -238,42 +213,26 @@ def test_a_leg_returns_and_a_host_starts_without_one() -> None:
         for claim in claims:
             assert claim.stage().ok and claim.publish().ok
             host.assert_works(claim)
-
-        # Without a new disk, the pool can grow again only without its mirror.
-        assert "NO MIRROR" in host.change(f"disk remove {DISKS[0]} --force")
-        host.await_health()
-        host.change(f"setup --mirror --disk {DISKS[2]}")
-        host.assert_mirrored()
+        host.replace_legs(DISKS[0], DISKS[2])
+        host.assert_legs_in_sync()
         for claim in claims:
             host.assert_works(claim)
 
 
-def test_both_legs_leave_and_return() -> None:
-    """[P-COND-2, P-DISK-6]"""
-    with disk_host(2, _MIRROR) as host:
-        host.shell("lvcreate -qy --type raid1 -L 4M -n foreign vg")
-        host.ctl("create logs 32Mi")
-        host.ctl("create shop 32Mi --class thin")
-        write = f"echo kept | dd conv=fsync of={MOUNTS}/logs/"
-        host.shell(f"lvmctl mount logs --format ext4 && {write}file")
+def test_the_guide_converts_lvm_s_mirrors_to_md() -> None:
+    """[P-DISK-1]"""
+    with disk_host(0) as host:
+        host.shrink_disks()
+        host.create_lvm_raid()
+        claims = [host.pod(), host.pod("32Mi")]
         host.await_all_well()
-        for disk in DISKS[:2]:
-            host.pull(disk)
-            host.run(f"{write}after-$(basename {disk})")
-        for disk in DISKS[:2]:
-            host.attach(disk)
-        host.shell(f"umount {MOUNTS}/logs")
-        host.shell(host.advice("lvchange --refresh"))
-        host.until("lvmctl mount logs")
-        command = host.advice("lvmctl disk reattach")
-        assert "unmount it, and repeat" in host.run(f"{command} --yes 2>&1")[1]
-        host.ctl("unmount logs")
-        host.change(command)
+        host.refuses(f"setup --mirror --disk {DISKS[2]} --yes", FAILED, "Convert LVM's mirrors to md")
+        for name in ("convert-classes", "convert-legs", "convert-mirror"):
+            host.follow(name, GROUP="vg", SECOND_DISK=DISKS[1])
         host.assert_mirrored()
-        host.change("scrub")
-        host.pull(DISKS[1])
-        host.until("lvmctl mount logs")
-        assert host.shell(f"cat {MOUNTS}/logs/{{file,after-*0}}") == "kept\nkept"
+        assert host.serials() == ["data0", "data1"]
+        for claim in (*claims, host.pod("32Mi")):
+            host.assert_works(claim)
 
 
 def start_without(host: DiskHost, disk: str, meanwhile: str = "true") -> None:
@@ -285,62 +244,61 @@ def start_without(host: DiskHost, disk: str, meanwhile: str = "true") -> None:
     host.shell("systemctl start lvmd")
 
 
-def test_a_disk_is_late_at_one_start_and_dead_at_the_next() -> None:
-    """[P-COND-2, P-DISK-1, P-DISK-6]"""
-    with disk_host(2, _MIRROR) as host:
-        host.fill("data")
-        host.ctl("create raw 48Mi --class thin")
-        start_without(host, DISKS[1])
-        host.until("test -e /dev/vg/raw && lvmctl mount data")
-        # The pool passes its threshold, and grows when the disk returns.
-        host.shell("yes tenant | head -c 48M >/run/data; dd if=/run/data of=/dev/vg/raw bs=1M oflag=direct")
-        checksum = host.shell(f"head -c 1M /dev/urandom | tee {MOUNTS}/data/file | md5sum; sync")
-        host.attach(DISKS[1])
-        host.assert_mirrored()
-        start_without(host, DISKS[0])
-        host.until("lvmctl mount data")
-        assert "LOST" not in host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
-        host.assert_mirrored()
-        assert_intact(host, "data", checksum)
-        host.shell("cmp /run/data /dev/vg/raw")
-
-
 def test_a_pool_is_damaged_while_a_leg_is_missing() -> None:
     """[P-DISK-6, P-DISK-7]"""
-    with disk_host(2, _MIRROR) as host:
+    with disk_host(2, LVM_RAID) as host:
         checksum = host.fill("data")
         host.shell("dmsetup table | grep tmeta_rimage | cut -d' ' -f5,6 >/run/legs")
         start_without(host, DISKS[0], "while read disk at; do dd if=/dev/urandom count=8 conv=fsync "
                       "of=/dev/block/$disk seek=$at; done </run/legs")
         host.await_status("metadata is damaged")
-        host.change("repair pool0")
-        assert "LOST" not in host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
-        host.change(host.advice("lvmctl repair"))
+        host.change("repair pool0 --allow-old-commit", FAILED)
+        host.change("repair data --accept")
         host.ctl("remove --force --yes vg/pool0_meta0")
-        host.assert_mirrored()
+        host.replace_legs(DISKS[0], DISKS[2])
+        host.shell(host.advice("lvconvert --type raid1") + " --yes")
+        host.assert_legs_in_sync()
+        assert host.checksum("data") == checksum
+
+
+@pytest.mark.parametrize("options", ["--mirror --pool-size 64Mi", LVM_RAID], ids=["md", "lvm"])
+def test_a_mirrored_pool_is_repaired_in_a_full_group(options: str) -> None:
+    """[P-DISK-7]"""
+    with disk_host(2, options) as host:
+        checksum = host.fill("data")
+        host.await_all_well()
+        host.ctl("unmount data")
+        host.shell("lvcreate -qy -an -Zn -n rest -l 100%FREE vg && dmsetup table | "
+                   "grep -E 'pool0_tmeta(_rimage_.)?: .* linear' | cut -d' ' -f5,6 >/run/legs")
+        # The index of the metadata's space map.
+        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && rm /run/lvmd/*.activated && while read disk at; do "
+                   "block=$(od -An -tu8 -N8 -j $((at * 512 + 208)) /dev/block/$disk); dd if=/dev/urandom count=8 "
+                   "conv=fsync of=/dev/block/$disk seek=$((at + 8 * block)); done </run/legs; systemctl start lvmd")
+        host.change(host.advice("lvmctl repair"))
         assert host.checksum("data") == checksum
 
 
 def test_a_pool_that_has_filled_a_new_disk_is_repaired() -> None:
-    """The replacement of the disk removes LVM's spare metadata LV. [P-DISK-7, P-GROW-2]"""
+    """The replacement of the disk keeps LVM's spare metadata LV. [P-DISK-7, P-GROW-2]"""
     with disk_host(options="--pool-size 64Mi") as host:
         checksum = host.fill("data")
         host.ctl("unmount data")
         host.change(f"disk replace {DISKS[0]} {DISKS[2]}")
         host.ctl("create raw 64Mi --class thin")
-        host.shell("lvcreate -qy -an -Zn -n rest -l $(($(vgs --noheadings -o vg_free_count vg) - 3)) vg && "
+        host.shell("lvcreate -qy -an -Zn -n rest -l 100%FREE vg && "
                    "dd if=/dev/urandom of=/dev/vg/raw bs=1M count=54 iflag=fullblock conv=fsync")
         host.until("lvmd health 2>&1 | grep 'cannot grow'")
         *_, disk, start = host.shell("dmsetup table vg-pool0_tmeta").split()
         host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && rm /run/lvmd/*.activated && dd if=/dev/urandom "
                    f"count=8 of=/dev/block/{disk} seek={start} conv=fsync && systemctl start lvmd")
-        host.change(host.advice("lvmctl repair"))
+        host.change(host.advice("lvmctl repair") + " --allow-old-commit", FAILED)
+        host.change("repair data --accept")
         assert host.checksum("data") == checksum
 
 
 def test_a_thick_snapshot_does_not_take_its_mirrored_origin_with_it() -> None:
     """[P-DISK-6]"""
-    with disk_host(2, "--mirror --pool-size 0") as host:
+    with disk_host(2, LVM_RAID) as host:
         for name in ("data", "open"):
             host.ctl(f"create {name} 8Mi")
             host.shell(f"echo {name} >/dev/vg/{name}; lvcreate -s -l 1 -n {name}-copy vg/{name} /dev/vdb")
@@ -349,14 +307,15 @@ def test_a_thick_snapshot_does_not_take_its_mirrored_origin_with_it() -> None:
         host.shell("rm /run/lvmd/*.activated; systemctl restart lvmd")
         host.change(host.advice("lvmctl remove"))
         host.until("head -1 /dev/vg/data | grep data")
-        assert "open-copy" in host.change(f"disk replace {DISKS[0]} {DISKS[2]} --force")
+        host.ctl("remove --force --yes open-copy")
+        host.replace_legs(DISKS[0], DISKS[2])
         host.await_all_well()
         assert host.shell("head -qn 1 /dev/vg/data /dev/vg/open").split() == ["data", "open"]
 
 
 def test_a_scrub_finds_and_repairs_a_difference() -> None:
     """[P-DISK-8]"""
-    with disk_host(2, _MIRROR) as host:
+    with disk_host(2, LVM_RAID) as host:
         host.ctl("create data 16Mi")
         host.await_all_well()
         assert "lvmd-scrub.timer" in host.shell("systemctl list-timers")

@@ -22,8 +22,7 @@ from .transfer_node import MIB, local, new_id
 
 # The only case takes 55 minutes without KVM, and twice as long on a slow host.
 pytestmark = pytest.mark.timeout(2 * 60 * 60)
-# Not in the VM's image: mdadm would be in its initramfs, which is made without lvmd's rules.
-_PACKAGES = ("mdadm", "cryptsetup-bin", "libpopt0", "fdisk")
+_PACKAGES = ("fdisk",)
 _UNPACK = """
 set -eo pipefail
 for package in /mnt/*.deb; do

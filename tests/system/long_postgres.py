@@ -10,7 +10,7 @@ from pathlib import Path
 from tools.testbed import packages
 
 from .disk_host import DISKS, disk_host
-from .lvmctl_host import MOUNTS
+from .lvmctl_host import MIB, MOUNTS, repository
 
 _PROGRAMS = ("initdb", "pg_amcheck", "pg_ctl", "pgbench", "postgres", "psql")
 
@@ -32,12 +32,15 @@ def copy_postgres(share: Path) -> str:
 
 
 def test_no_transaction_fails(tmp_path: Path) -> None:
-    """[P-DISK-1, P-DISK-6]"""
+    """[P-DISK-1, P-DISK-12]"""
     programs = copy_postgres(tmp_path)
     user = ("setpriv --reuid nobody --regid nogroup --clear-groups env -C / LD_LIBRARY_PATH=/mnt/lib "
             f"PGDATA={MOUNTS}/db/data PGHOST=/tmp PGDATABASE=postgres {programs}")
-    with disk_host(2, "--mirror --pool-size 128Mi", tmp_path) as host:
-        host.ctl("create db 512Mi --class thin")
+    with disk_host(0, share=tmp_path) as host:
+        host.shrink_disks(640 * MIB)
+        host.change(f"setup --volume-group vg --mirror --pool-size 160Mi --kubernetes --disk {DISKS[0]} "
+                    f"--disk {DISKS[1]}")
+        host.ctl("create db 320Mi --class thin")
         host.ctl("mount db --format ext4")
         host.shell(f"mkdir -p /usr/share/zoneinfo; chown nobody {MOUNTS}/db && "
                    f"{user}/initdb --data-checksums --no-locale")
@@ -57,6 +60,9 @@ def test_no_transaction_fails(tmp_path: Path) -> None:
             await_transactions()
             host.pull(DISKS[old])
             await_transactions()
+            host.assert_works(host.pod())
+            if old == 0:
+                host.ctl(f"backup db {repository('main')}")
             host.change(f"disk replace {DISKS[old]} {DISKS[new]}")
         await_transactions()
         host.shell("touch /run/stop")

@@ -11,7 +11,7 @@ import pytest
 from tests import documents
 
 from .csi_node import ok
-from .disk_host import DISKS, DiskHost, disk_host
+from .disk_host import DISKS, LVM_RAID, DiskHost, disk_host
 from .lvmctl_host import CONFIG, FAILED, MOUNTS, REPOSITORIES, USAGE, repository
 
 _MAIN = repository("main")
@@ -221,7 +221,7 @@ def test_lvmd_removes_the_snapshot_after_a_kill_of_lvmctl_and_after_a_power_cut(
 
 def test_a_mirror_outlives_the_disk_of_its_snapshot() -> None:
     """[P-SNAP-16, P-SNAP-18]"""
-    with disk_host(2, "--mirror --pool-size 32Mi") as host:
+    with disk_host(2, LVM_RAID) as host:
         claim = host.pod("32Mi")
         host.ctl(f"backup {claim.name} {_MAIN}")
         host.await_all_well()
@@ -231,6 +231,6 @@ def test_a_mirror_outlives_the_disk_of_its_snapshot() -> None:
         host.pull(DISKS[index])
         host.assert_works(claim)
         host.until(f"test -z \"$({_SNAPSHOTS})\"")
-        host.change(f"disk replace {DISKS[index]} {DISKS[2]}")
+        host.replace_legs(DISKS[index], DISKS[2])
         host.assert_works(claim)
-        host.assert_mirrored()
+        host.assert_legs_in_sync()

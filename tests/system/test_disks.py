@@ -1,4 +1,4 @@
-"""A mirror outlives its disks. long_disks.py and long_conditions.py have the variations."""
+"""A mirror outlives its disks. long_mirrors.py, long_disks.py and long_conditions.py have the variations."""
 
 from __future__ import annotations
 
@@ -7,13 +7,14 @@ from .lvmctl_host import MOUNTS
 
 
 def test_both_disks_are_replaced_and_a_file_system_is_repaired() -> None:
-    """[P-COND-1, P-DISK-1, P-DISK-2, P-DISK-6, P-DISK-7, P-DISK-8]"""
+    """[P-COND-1, P-COND-7, P-DISK-1, P-DISK-7, P-DISK-8, P-DISK-12]"""
     with disk_host(2, "--mirror --pool-size 32Mi") as host:
         checksum = host.fill("data")
         host.pull(DISKS[0])
         host.shell(f"touch {MOUNTS}/data/other && sync {MOUNTS}/data/other")
         command = host.advice("lvmctl disk replace")
-        assert host.json("describe data")["condition"]["reason"] == "LegFailed"
+        assert host.json("describe data")["condition"]["reason"] == "ArrayDegraded"
+        host.ctl("create more 8Mi")
         assert "LOST" not in host.change(command.replace("NEW_DISK", DISKS[2]))
         host.change(f"disk replace {DISKS[1]} {DISKS[3]}")
         host.change("scrub")

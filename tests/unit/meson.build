@@ -246,10 +246,15 @@ unit_sources = files(
   'reconciler/test_move_tls.cpp',
   'lvmctl/test_catalog.cpp',
   'lvmctl/test_lvmctl.cpp',
-  'lvmctl/test_placement.cpp',
   'lvmctl/test_scheduling.cpp',
+  'admin/test_placement.cpp',
+  'admin/test_arrays.cpp',
+  'admin/test_disk_plan.cpp',
+  'admin/test_repair_plan.cpp',
+  'admin/test_setup_plan.cpp',
 )
 unit_deps = [
+  admin_plan_dep,
   controller_app_dep,
   csi_node_dep,
   lvmctl_dep,

@@ -11,13 +11,18 @@
 #include <vector>
 
 #include "lib/base/files.hpp"
+#include "lib/base/fnv.hpp"
 #include "lvmd/lvm/metadata/thin_block.hpp"
 
 namespace lvmd::metadata {
 namespace {
 
-// An offset in struct thin_disk_superblock.
+// Offsets in struct thin_disk_superblock.
+constexpr std::size_t kVersion = 40;
+constexpr std::size_t kTransactionId = 48;
 constexpr std::size_t kMappingRoot = 320;
+constexpr std::size_t kDetailsRoot = 328;
+constexpr std::size_t kChunkSectors = 336;
 // The details of a volume begin with the number of its chunks.
 constexpr std::size_t kDetailsBytes = 24;
 // A mapping has the chunk in its upper bits, and the number of earlier snapshots in these.
@@ -94,29 +99,50 @@ class ThinTrees {
     return values;
   }
 
+  // Describes the mappings below a node that can be read.
   struct Mappings {
-    Recency recency;
+    Recency recency{};
     std::uint64_t first = 0;
     std::uint64_t end = 0;
+    // Depends on the mappings, but not on the shape of the tree.
+    std::uint64_t hash = 0;
+    bool is_complete = false;
   };
 
   // Summarizes the mappings of one volume. Commits share most nodes, so each is read once.
-  std::optional<Mappings> summarize(std::uint64_t block, int depth = 0) {
-    if (depth == kDeepestTree) return std::nullopt;
+  Mappings summarize(std::uint64_t block, int depth = 0) {
+    if (depth == kDeepestTree) return {};
     const auto [known, is_new] = summaries_.try_emplace(block);
     const auto node = is_new ? read(block, kWordBytes) : std::nullopt;
     if (!node) return known->second;
-    Mappings all;
+    Mappings all{.is_complete = depth == 0 || !node->entries.empty()};
     for (const auto& [key, value] : node->entries) {
-      if (node->is_leaf && (value >> kTimeBits) >= pool_.chunks) return std::nullopt;
-      const auto part = node->is_leaf ? Mappings{{value & kTimeMask, 1, 1}, key, key + 1}
-                                      : summarize(value, depth + 1);
-      if (!part || part->first < std::max(key, all.end)) return std::nullopt;
-      if (all.end == 0) all.first = part->first;
-      all.end = part->end;
-      all.recency.add(part->recency);
+      const Mappings part = summarize_entry(*node, key, value, depth);
+      const bool is_usable = follows(part, std::max(key, all.end));
+      all.is_complete = all.is_complete && is_usable && part.is_complete;
+      if (!is_usable) continue;
+      if (all.end == 0) all.first = part.first;
+      all.end = part.end;
+      all.hash += part.hash;
+      all.recency.add(part.recency);
     }
     return known->second = all;
+  }
+
+  // Visits the mappings that summarize() has counted, in ascending order.
+  void visit_readable(std::uint64_t block, const Visitor& visit, int depth = 0) {
+    const auto node = depth < kDeepestTree ? read(block, kWordBytes) : std::nullopt;
+    if (!node) return;
+    std::uint64_t end = 0;
+    for (const auto& [key, value] : node->entries) {
+      const Mappings part = summarize_entry(*node, key, value, depth);
+      if (!follows(part, std::max(key, end))) continue;
+      end = part.end;
+      if (node->is_leaf)
+        visit(key, value);
+      else
+        visit_readable(value, visit, depth + 1);
+    }
   }
 
   // Returns the blocks of the leaves in the order of their keys. All have the same depth.
@@ -160,9 +186,25 @@ class ThinTrees {
   }
 
  private:
+  static bool follows(const Mappings& part, std::uint64_t chunk) {
+    return part.end != 0 && part.first >= chunk;
+  }
+
+  Mappings summarize_entry(const BtreeNode& node, std::uint64_t key, std::uint64_t value,
+                           int depth) {
+    if (!node.is_leaf) return summarize(value, depth + 1);
+    const std::array<std::uint64_t, 2> mapping{key, value >> kTimeBits};
+    if (mapping[1] >= pool_.chunks) return {};
+    return {.recency = {.time = value & kTimeMask, .chunks_of_time = 1, .chunks = 1},
+            .first = key,
+            .end = key + 1,
+            .hash = fnv1a({reinterpret_cast<const char*>(mapping.data()), sizeof mapping}),
+            .is_complete = true};
+  }
+
   int fd_;
   const ThinPoolFacts& pool_;
-  std::map<std::uint64_t, std::optional<Mappings>> summaries_;
+  std::map<std::uint64_t, Mappings> summaries_;
 };
 
 struct ThinVolume {
@@ -178,10 +220,6 @@ struct ThinVolume {
 
 // Reads the last commit of a pool that may be in use.
 std::optional<ThinVolume> find_thin_volume(int fd, const ThinTrees& trees, std::uint64_t thin_id) {
-  // More offsets in the superblock.
-  constexpr std::size_t kVersion = 40;
-  constexpr std::size_t kDetailsRoot = 328;
-  constexpr std::size_t kChunkSectors = 336;
   for (int attempt = 0; attempt < 1000; ++attempt) {
     ThinBlock superblock;
     if (!superblock.read(fd, 0)) break;
@@ -242,52 +280,64 @@ class UnsharedMappings {
   std::size_t entry_ = 0;
 };
 
-// Returns the root of the mappings of each volume in the commit that the superblock names, or
-// nothing if any of them is damaged or missing. Ignores other devices, such as that of a volume
-// whose removal a crash has interrupted.
-std::vector<std::uint64_t> last_commit(int fd, ThinTrees& trees, const ThinPoolFacts& pool,
-                                       Recency& recency) {
+// The state of a pool's volumes at one time.
+struct ThinCommit {
+  // The root of the mappings of each volume, by its thin id. A volume without one has none.
+  std::map<std::uint64_t, std::uint64_t> roots{};
+  std::set<std::uint64_t> damaged{};
+};
+
+// Returns the commit that the superblock names, or nullopt if it leads to none of the volumes.
+// Ignores other devices, such as that of a volume whose removal a crash has interrupted.
+std::optional<ThinCommit> last_commit(int fd, ThinTrees& trees, const ThinPoolFacts& pool) {
   ThinBlock superblock;
-  if (!superblock.read(fd, 0) || !superblock.is_intact(ThinBlock::kSuperblock)) return {};
-  std::vector<std::uint64_t> roots;
-  Recency sum;
+  if (!superblock.read(fd, 0) || !superblock.is_intact(ThinBlock::kSuperblock))
+    return pool.thin_ids.empty() ? std::optional{ThinCommit{}} : std::nullopt;
+  ThinCommit commit;
   for (const std::uint64_t id : pool.thin_ids) {
     const auto root = trees.look_up(superblock(kMappingRoot, 8), kWordBytes, id);
-    if (!root) return {};
-    const auto mappings = trees.summarize(*root);
-    if (!mappings) return {};
-    roots.push_back(*root);
-    sum.add(mappings->recency);
+    const auto mappings = root ? trees.summarize(*root) : ThinTrees::Mappings{};
+    // The details can be damaged without a loss. If they are not, they reveal a lost write.
+    const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, id);
+    if (root) commit.roots[id] = *root;
+    if (!mappings.is_complete || (chunks && *chunks != mappings.recency.chunks))
+      commit.damaged.insert(id);
   }
-  recency = sum;
-  return roots;
+  if (commit.roots.empty() && !pool.thin_ids.empty()) return std::nullopt;
+  return commit;
 }
 
-// Returns the root of the mappings of each volume. A commit also has a tree of details, whose
+// Searches all blocks for an intact commit. It has a tree of mappings and a tree of details, whose
 // numbers of chunks must agree.
-std::vector<std::uint64_t> newest_commit(ThinTrees& trees, std::uint64_t blocks, Recency& newest) {
+std::optional<ThinCommit> newest_commit(int fd, ThinTrees& trees, const ThinPoolFacts& pool) {
+  const auto blocks =
+      static_cast<std::uint64_t>(std::max<off_t>(::lseek(fd, 0, SEEK_END), 0)) / kNodeBytes;
   std::set<std::vector<std::uint64_t>> details;
   for (std::uint64_t block = 1; block < blocks; ++block)
     details.insert(trees.of_volumes(block, kDetailsBytes));
   details.erase(std::vector<std::uint64_t>{});
-  std::vector<std::uint64_t> best;
+  std::optional<ThinCommit> best;
+  Recency newest;
   for (std::uint64_t block = 1; block < blocks; ++block) {
     const auto roots = trees.of_volumes(block, kWordBytes);
     std::vector<std::uint64_t> counts;
     Recency recency;
     for (const std::uint64_t root : roots)
-      if (const auto mappings = trees.summarize(root)) {
-        counts.push_back(mappings->recency.chunks);
-        recency.add(mappings->recency);
+      if (const auto mappings = trees.summarize(root); mappings.is_complete) {
+        counts.push_back(mappings.recency.chunks);
+        recency.add(mappings.recency);
       }
     if (!details.contains(counts) || recency < newest) continue;
     newest = recency;
-    best = roots;
+    best = ThinCommit{};
+    auto id = pool.thin_ids.begin();
+    for (const std::uint64_t root : roots) best->roots[*id++] = root;
   }
   return best;
 }
 
-bool write_mappings(const ThinTrees& trees, std::uint64_t root, std::ostream& xml) {
+// Returns the number of chunks.
+std::uint64_t write_mappings(ThinTrees& trees, std::uint64_t root, std::ostream& xml) {
   std::uint64_t first = 0;
   std::uint64_t mapping = 0;
   std::uint64_t length = 0;
@@ -298,7 +348,9 @@ bool write_mappings(const ThinTrees& trees, std::uint64_t root, std::ostream& xm
                  first, mapping >> kTimeBits, std::exchange(length, 0), mapping & kTimeMask)
           << '\n';
   };
-  const bool is_intact = trees.walk(root, kWordBytes, [&](std::uint64_t key, std::uint64_t value) {
+  std::uint64_t chunks = 0;
+  trees.visit_readable(root, [&](std::uint64_t key, std::uint64_t value) {
+    ++chunks;
     if (key != first + length || value != mapping + (length << kTimeBits)) {
       end_range();
       first = key;
@@ -308,7 +360,7 @@ bool write_mappings(const ThinTrees& trees, std::uint64_t root, std::ostream& xm
     return true;
   });
   end_range();
-  return is_intact;
+  return chunks;
 }
 
 }  // namespace
@@ -354,40 +406,57 @@ Status visit_thin_changes(int fd, std::uint64_t base_id, std::uint64_t thin_id,
   return unreadable_mappings(thin_id);
 }
 
-Status check_repaired_metadata(int original_fd, int repaired_fd, const ThinPoolFacts& pool) {
-  ThinTrees original_trees{original_fd, pool};
-  ThinTrees repaired_trees{repaired_fd, pool};
-  Recency original;
-  Recency repaired;
-  if (last_commit(repaired_fd, repaired_trees, pool, repaired).size() != pool.thin_ids.size())
-    return fail(Code::kNotFound, "the repaired metadata does not have the volumes of the pool");
-  if (!last_commit(original_fd, original_trees, pool, original).empty() && original != repaired)
-    return fail(Code::kNotFound, "the repaired metadata lacks mappings that are intact");
-  return {};
+std::optional<std::set<std::uint64_t>> find_damaged_volumes(int fd, const ThinPoolFacts& pool) {
+  ThinTrees trees{fd, pool};
+  const auto commit = last_commit(fd, trees, pool);
+  return commit ? std::optional{commit->damaged} : std::nullopt;
 }
 
-Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml) {
-  const off_t size = ::lseek(fd, 0, SEEK_END);
-  if (size < 0) return fail_errno(errno, "the metadata device");
+bool is_of_other_transaction(int fd, const ThinPoolFacts& pool) {
+  ThinBlock superblock;
+  if (!superblock.read(fd, 0) || !superblock.is_intact(ThinBlock::kSuperblock)) return false;
+  // LVM records a transaction before it sends its messages to the kernel.
+  const std::uint64_t id = superblock(kTransactionId, kWordBytes);
+  return id != pool.transaction_id && id + 1 != pool.transaction_id;
+}
+
+bool has_same_mappings(int original_fd, int repaired_fd, const ThinPoolFacts& pool) {
+  ThinTrees original_trees{original_fd, pool};
+  ThinTrees repaired_trees{repaired_fd, pool};
+  const auto original = last_commit(original_fd, original_trees, pool);
+  const auto repaired = last_commit(repaired_fd, repaired_trees, pool);
+  if (!original || !repaired || !repaired->damaged.empty()) return false;
+  return std::ranges::all_of(repaired->roots, [&](const auto& volume) {
+    const auto root = original->roots.find(volume.first);
+    const std::uint64_t hash =
+        root == original->roots.end() ? 0 : original_trees.summarize(root->second).hash;
+    return hash == repaired_trees.summarize(volume.second).hash;
+  });
+}
+
+Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, CommitChoice choice,
+                             std::ostream& xml) {
   ThinTrees trees{fd, pool};
-  Recency newest;
-  auto roots = last_commit(fd, trees, pool, newest);
-  if (roots.empty())
-    roots = newest_commit(trees, static_cast<std::uint64_t>(size) / kNodeBytes, newest);
-  if (roots.size() != pool.thin_ids.size())
+  auto commit = last_commit(fd, trees, pool);
+  if (!commit && choice == CommitChoice::kAlsoOld) commit = newest_commit(fd, trees, pool);
+  if (!commit)
     return fail(Code::kNotFound, "the metadata has no intact commit with the volumes of the pool");
   // As after a snapshot of each volume, the kernel takes all chunks for shared. That is always
   // safe.
-  const std::uint64_t time = newest.time + 1;
+  std::uint64_t time = 1;
+  for (const auto& [id, root] : commit->roots)
+    time = std::max(time, trees.summarize(root).recency.time + 1);
   xml << fmt::format(
       R"(<superblock uuid="" time="{}" transaction="{}" version="2" data_block_size="{}" nr_data_blocks="{}">)",
       time, pool.transaction_id, pool.chunk_sectors, pool.chunks);
-  auto id = pool.thin_ids.begin();
-  for (const std::uint64_t root : roots) {
+  for (const std::uint64_t id : pool.thin_ids) {
+    const auto root = commit->roots.find(id);
+    const std::uint64_t chunks =
+        root == commit->roots.end() ? 0 : trees.summarize(root->second).recency.chunks;
     xml << fmt::format(
         R"(<device dev_id="{}" mapped_blocks="{}" transaction="0" creation_time="0" snap_time="{}">)",
-        *id++, trees.summarize(root)->recency.chunks, time);
-    if (!write_mappings(trees, root, xml))
+        id, chunks, time);
+    if (chunks != 0 && write_mappings(trees, root->second, xml) != chunks)
       return fail(Code::kInternal, "cannot read the metadata again");
     xml << "</device>\n";
   }

@@ -3,11 +3,12 @@
 // The kernel never overwrites its B-trees in place, so the metadata has the roots of many commits,
 // and only the superblock names the last one. thin_repair guesses it, but does not know which
 // volumes exist. Its version 0.9 also skips each commit that has an empty volume, and crashes if
-// there are more than 16 commits.
+// there are more than 16 commits. Version 1.1 can take an old commit for the sake of one volume.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <ostream>
 #include <set>
 
@@ -28,17 +29,29 @@ struct ThinPoolFacts {
   std::set<std::uint64_t> thin_ids;
 };
 
-// Returns NotFound unless the result of thin_repair(8) has all of the pool's volumes, and as many
-// chunks as the original if the mappings of that are intact.
-[[nodiscard]] Status check_repaired_metadata(int original_fd, int repaired_fd,
-                                             const ThinPoolFacts& pool);
+// Returns the thin ids of the volumes that have lost mappings in the last commit, or nullopt if the
+// superblock no longer leads to that commit. `fd` is the metadata device of an inactive pool.
+[[nodiscard]] std::optional<std::set<std::uint64_t>> find_damaged_volumes(
+    int fd, const ThinPoolFacts& pool);
 
-// Reads the metadata device `fd`, and writes the input of thin_restore(8). It takes the commit that
-// the superblock names if its mappings are intact. Otherwise, of the intact commits that have
-// exactly the pool's volumes, it takes the one with the most chunks that were written since the
-// last snapshot. That is the last commit, unless it is damaged or chunks were discarded. Returns
-// NotFound if there is none. Omits reserved chunks.
-[[nodiscard]] Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, std::ostream& xml);
+// True if an intact superblock shows that either the pool's metadata or LVM's is out of date.
+[[nodiscard]] bool is_of_other_transaction(int fd, const ThinPoolFacts& pool);
+
+// True if the result of thin_repair(8) has exactly the readable mappings of the last commit.
+[[nodiscard]] bool has_same_mappings(int original_fd, int repaired_fd, const ThinPoolFacts& pool);
+
+enum class CommitChoice : std::uint8_t {
+  kOnlyLast,
+  // If the last commit is lost: of the intact commits that have exactly the pool's volumes, the one
+  // with the most chunks that were written since the last snapshot. After discards, that is an old
+  // one, whose chunks may have passed to other volumes.
+  kAlsoOld,
+};
+
+// Writes the readable mappings of a commit as the input of thin_restore(8), without reserved
+// chunks. Returns NotFound if there is no such commit.
+[[nodiscard]] Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, CommitChoice choice,
+                                           std::ostream& xml);
 
 // Calls `visit` with the offset and the length in bytes of each chunk of a thin volume, in
 // ascending order, until it returns false. The pool may be in use if `fd` has O_DIRECT, but the

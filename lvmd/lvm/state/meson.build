@@ -2,6 +2,7 @@ state_deps = [devmapper_dep, metadata_dep, report_dep]
 state = static_library(
   'state',
   'active_volumes.cpp',
+  'arrays.cpp',
   'device_probe.cpp',
   'device_stack.cpp',
   'disk_identity.cpp',

@@ -13,9 +13,11 @@
 #include "lvmd/lvm/metadata/group_parser.hpp"
 #include "lvmd/lvm/report/report_reader.hpp"
 #include "lvmd/lvm/state/active_volumes.hpp"
+#include "lvmd/lvm/state/arrays.hpp"
 #include "lvmd/lvm/state/device_stack.hpp"
 #include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/group_identity.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/device_filter.hpp"
 #include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/health.hpp"
@@ -130,6 +132,8 @@ void add_host_state(model::VolumeGroup& group, const model::VgAccess& access) {
     if (pv.hidden) pv.paths = {access.hidden.at(pv.id)};
     if (!pv.paths.empty()) pv.paths = identify_disk(pv.paths.front()).paths;
     if (pv.missing) continue;
+    pv.arrays = read_arrays(pv.device);
+    pv.array_finding = examine(pv.arrays);
     const dev_t disk = device_number_of(pv.device);
     const auto sectors =
         parse_number<std::uint64_t>(
@@ -157,6 +161,14 @@ VgReader::VgReader(std::string volume_group, std::string lvm_path, metadata::Cop
 
 model::VgState VgReader::read(const model::VgAccess& access,
                               const std::function<void()>& before_report) {
+  model::VgState state = read_even_if_outdated(access, before_report);
+  if (const Status current = state.group ? model::check_current(*state.group) : Status{}; !current)
+    state.group = std::unexpected(current.error());
+  return state;
+}
+
+model::VgState VgReader::read_even_if_outdated(const model::VgAccess& access,
+                                               const std::function<void()>& before_report) {
   const MonotonicTime observed_at = monotonic_now();
   // kubelet takes the first free loop device, which may have been a PV.
   model::VgAccess present = access;

@@ -2,7 +2,7 @@
 //
 // If a thin pool's transaction ID differs between the two, LVM may have committed in between, so
 // the reader reads the metadata again. For an LV layout that it cannot parse, it uses the output of
-// `lvm fullreport` (the report) and logs this once. It never writes.
+// `lvm fullreport` (the report) and logs this once. It writes nothing to the VG.
 #pragma once
 
 #include <chrono>
@@ -39,11 +39,15 @@ class VgReader {
   VgReader(std::string volume_group, std::string lvm_path,
            metadata::CopyPolicy copies = metadata::CopyPolicy::kReadOne);
 
-  // Reads the VG from the devices in `access`. If that fails or the UUID differs, the result
-  // contains Unavailable. Fast while the metadata is unchanged. Calls `before_report` before it
-  // falls back to `lvm fullreport`, which can block for kReportTimeout.
+  // Reads the VG from the devices in `access`. If that fails, the UUID differs or an array is
+  // outdated, the result contains Unavailable. Fast while the metadata is unchanged. Calls
+  // `before_report` before it falls back to `lvm fullreport`, which can block for kReportTimeout.
   [[nodiscard]] model::VgState read(const model::VgAccess& access,
                                     const std::function<void()>& before_report = {});
+
+  // Like read(), for the command with which a person chooses the side of an array [P-COND-8].
+  [[nodiscard]] model::VgState read_even_if_outdated(
+      const model::VgAccess& access, const std::function<void()>& before_report = {});
 
   // Makes the next read() verify all copies of the metadata. Call it after a write to the PVs.
   void request_copy_verification() { metadata_.request_verification(); }

@@ -1,5 +1,6 @@
 #include "lvmd/volumes/observer/observer_loop.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/sysmacros.h>
@@ -17,6 +18,7 @@
 #include "lib/base/this_process.hpp"
 #include "lvmd/ipc/convert.hpp"
 #include "lvmd/lvm/metadata/device_scan.hpp"
+#include "lvmd/lvm/state/arrays.hpp"
 #include "lvmd/lvm/state/pool_monitoring.hpp"
 #include "lvmd/model/names.hpp"
 
@@ -108,14 +110,16 @@ Status ObserverLoop::run() {
 }
 
 Status ObserverLoop::wait_for_events() {
-  std::array<pollfd, 4> polled{{{.fd = control_.fd(), .events = POLLIN, .revents = 0},
+  std::array<pollfd, 5> polled{{{.fd = control_.fd(), .events = POLLIN, .revents = 0},
                                 {.fd = server_.fd(), .events = POLLIN, .revents = 0},
                                 {.fd = uevents_.fd(), .events = POLLIN, .revents = 0},
-                                {.fd = pv_watch_.fd(), .events = POLLIN, .revents = 0}}};
+                                {.fd = pv_watch_.fd(), .events = POLLIN, .revents = 0},
+                                {.fd = md_events_.get(), .events = POLLPRI, .revents = 0}}};
   if (::poll(polled.data(), polled.size(), timeout()) < 0) {
     if (errno == EINTR) return {};
     return fail_errno(errno, "poll");
   }
+  if (polled[4].revents != 0) probe_arrays();
   if (polled[3].revents != 0) on_pv_written();
   if (polled[2].revents != 0) on_uevents();
   if (polled[1].revents != 0) on_server();
@@ -227,6 +231,7 @@ void ObserverLoop::work() {
   if (now - last_check_ >= kCheckInterval) {
     last_check_ = now;
     probe();
+    probe_arrays();
     discovery_.retry_record();
     const PoolQuery pools = [this](std::string_view vg_id, std::string_view lv_id) {
       return device_mapper_.thin_pool(vg_id, lv_id);
@@ -307,6 +312,20 @@ void ObserverLoop::probe() {
   if (unreadable == unreadable_) return;
   unreadable_ = std::move(unreadable);
   observation_.mark_changed(Clock::now());
+}
+
+void ObserverLoop::probe_arrays() {
+  md_events_.reset();
+  for (const std::string& path : observation_.devices()) {
+    // A descriptor reports only the events after its creation, so it must precede the reading.
+    if (!md_events_) md_events_ = UniqueFd{::open("/proc/mdstat", O_RDONLY | O_CLOEXEC)};
+    if (!md_events_) return;
+    const StepGuard step{*this, fmt::format("read the arrays below {}", path), kDiskLimit};
+    auto arrays = state::read_arrays(path);
+    if (arrays == arrays_[path]) continue;
+    arrays_[path] = std::move(arrays);
+    observation_.mark_changed(Clock::now());
+  }
 }
 
 void ObserverLoop::check_reserved_chunks(Clock::time_point now) {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -57,6 +58,8 @@ class ObserverLoop {
   void query_monitoring();
   // Reads the first 4 KiB of each PV.
   void probe();
+  // Reads the md arrays and their members, also while the VG is unavailable for an outdated one.
+  void probe_arrays();
   void check_reserved_chunks(Clock::time_point now);
   void push(model::VgState state);
   void watch_candidates(std::span<const devmapper::BlockEvent> events);
@@ -87,6 +90,10 @@ class ObserverLoop {
   Clock::time_point last_check_;
   // PVs that the last probe() could not read.
   std::vector<std::string> unreadable_;
+  // What the last probe_arrays() has found below each PV.
+  std::map<std::string, std::vector<model::Array>> arrays_;
+  // /proc/mdstat, which reports a failed member at once. A later record would miss more writes.
+  UniqueFd md_events_;
   // When to return free heap memory to the kernel.
   std::optional<Clock::time_point> trim_due_;
   bool stopping_ = false;

@@ -99,6 +99,8 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
   for (const model::PhysicalVolume& pv : group.physical_volumes)
     if (model::Condition disk = condition_of(group, pv); !disk.is_healthy() && !pv.has_failed_leg)
       warnings.push_back({.subject = "disk " + pv.id, .text = std::move(disk.message)});
+    else if (pv.array_finding.health == model::ArrayHealth::kNotice)
+      warnings.push_back({.subject = "array of " + pv.id, .text = pv.array_finding.message});
   if (const auto syncing = model::out_of_sync_volumes(group); !syncing.empty())
     warnings.push_back(
         {.subject = "volumes out of sync",
@@ -108,7 +110,7 @@ std::vector<GroupWarning> find_warnings(const model::VolumeGroup& group,
                              group.name, list(syncing), group.name)});
   for (const std::string& pool : pools_of(group, catalog, [&](const model::LogicalVolume& each) {
          const std::string_view reason = condition_of(group, each).reason;
-         return reason == "MetadataNotMirrored" || reason == "CopiesDiffer" ||
+         return reason == "MetadataNotMirrored" || reason == model::kCopiesDiffer ||
                 reason == "LegsShareDisk";
        }))
     warnings.push_back({.subject = fmt::format("mirror of {}", pool),

@@ -4,10 +4,10 @@
 
 #include "lib/base/timestamp.hpp"
 #include "lib/restic/tags.hpp"
-#include "lvmctl/catalog.hpp"
+#include "lvmctl/backups/catalog.hpp"
 #include "tests/catch_runner/catch.hpp"
 
-namespace lvmd::ctl {
+namespace lvmd::cli {
 namespace {
 
 std::string numbered_uuid(int number) {
@@ -36,12 +36,12 @@ struct Location {
                                   .source = claim_uid.empty() ? "" : claim_uid + "/volume"})});
   }
 
-  [[nodiscard]] Result<Catalog> read(const ExportOptions& wanted = {}) const {
+  [[nodiscard]] Result<Catalog> read(const CatalogOptions& wanted = {}) const {
     const auto list = [this](std::string_view path) -> Result<std::vector<ResticSnapshot>> {
       const auto found = repositories.find(path);
       return found == repositories.end() ? std::vector<ResticSnapshot>{} : found->second;
     };
-    return collect_catalog(list, wanted, "");
+    return collect_catalog(list, wanted);
   }
 
   static std::string time_of_day(int day) { return fmt::format("2027-01-{:02}T02:00:00Z", day); }
@@ -64,7 +64,7 @@ TEST_CASE("the catalog takes only names from the index [P-XFER-33]", "[lvmctl]")
   REQUIRE(claim.backups.size() == 2);
   CHECK(claim.backups.back().path == "shop_data");
 
-  ExportOptions wanted;
+  CatalogOptions wanted;
   wanted.namespace_name = "sho";
   CHECK(location.read(wanted).value().claims.empty());
 }
@@ -75,7 +75,7 @@ TEST_CASE("the catalog finds a named claim without the index [P-XFER-33]", "[lvm
   location.repositories["shop_data"] = fail(Code::kUnavailable, "refused");
   location.add_backup("shop/data", 1);
   CHECK_FALSE(location.read());
-  ExportOptions wanted;
+  CatalogOptions wanted;
   wanted.claim = "shop/data";
   const Catalog catalog = location.read(wanted).value();
   CHECK(catalog.claims.size() == 1);
@@ -99,4 +99,4 @@ TEST_CASE("a claim is restored from its newest backup that is not from the futur
 }
 
 }  // namespace
-}  // namespace lvmd::ctl
+}  // namespace lvmd::cli

@@ -3,30 +3,29 @@
 #include <cstdint>
 #include <string>
 
-#include "lvmctl/bundle.hpp"
-#include "lvmctl/daemon.hpp"
-#include "lvmctl/host.hpp"
-#include "lvmctl/output.hpp"
-#include "lvmctl/setup_storage.hpp"
-#include "lvmctl/terminal.hpp"
+#include "lib/cli/output.hpp"
+#include "lib/cli/terminal.hpp"
+#include "lvmctl/doctor/bundle.hpp"
+#include "lvmctl/host/daemon.hpp"
+#include "lvmctl/host/host_config.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 namespace lvmctl_cases {
 namespace {
 
-namespace ctl = ::lvmd::ctl;
+namespace cli = ::lvmd::cli;
 using ::lvmd::Code;
 
 constexpr std::uint64_t kMebi = std::uint64_t{1} << 20U;
 constexpr std::uint64_t kGibi = std::uint64_t{1} << 30U;
 
 TEST_CASE("a size argument has a unit and is absolute", "[lvmctl]") {
-  CHECK(ctl::parse_size("SIZE", "10Gi").value() == 10 * kGibi);
-  CHECK(ctl::parse_size("SIZE", "10GiB").value() == 10 * kGibi);
-  CHECK(ctl::parse_size("SIZE", "1.5Gi").value() == 1536 * kMebi);
+  CHECK(cli::parse_size("SIZE", "10Gi").value() == 10 * kGibi);
+  CHECK(cli::parse_size("SIZE", "10GiB").value() == 10 * kGibi);
+  CHECK(cli::parse_size("SIZE", "1.5Gi").value() == 1536 * kMebi);
   for (const char* const wrong : {"", "B", "10", "500m", "10g", "+1Gi", "-1Gi", "1 Gi", "9Ei"}) {
     CAPTURE(wrong);
-    const auto size = ctl::parse_size("--size", wrong);
+    const auto size = cli::parse_size("--size", wrong);
     REQUIRE_FALSE(size.has_value());
     CHECK(size.error().code == Code::kInvalidArgument);
     CHECK(size.error().message.starts_with("--size "));
@@ -34,60 +33,44 @@ TEST_CASE("a size argument has a unit and is absolute", "[lvmctl]") {
 }
 
 TEST_CASE("a size is shown rounded down", "[lvmctl]") {
-  CHECK(ctl::format_size(0) == "0");
-  CHECK(ctl::format_size(1023) == "1023");
-  CHECK(ctl::format_size(1536 * kMebi) == "1.5Gi");
-  CHECK(ctl::format_size(10 * kGibi - 1) == "9.9Gi");
-  CHECK(ctl::format_size(UINT64_MAX) == "15.9Ei");
+  CHECK(cli::format_size(0) == "0");
+  CHECK(cli::format_size(1023) == "1023");
+  CHECK(cli::format_size(1536 * kMebi) == "1.5Gi");
+  CHECK(cli::format_size(10 * kGibi - 1) == "9.9Gi");
+  CHECK(cli::format_size(UINT64_MAX) == "15.9Ei");
 }
 
 TEST_CASE("a table is aligned and has no control characters", "[lvmctl]") {
-  const ctl::Row heading{"NAME", "TAG", "END"};
-  const ctl::Row row{"longer", "", "a\nb\033c"};
-  CHECK(ctl::table({heading, row}) == "NAME    TAG  END\nlonger  -    a?b?c\n");
+  const cli::Row heading{"NAME", "TAG", "END"};
+  const cli::Row row{"longer", "", "a\nb\033c"};
+  CHECK(cli::table({heading, row}) == "NAME    TAG  END\nlonger  -    a?b?c\n");
 }
 
 TEST_CASE("YAML keeps the types of JSON", "[lvmctl]") {
-  const auto document = ctl::Json::parse(R"({"name": "no", "size": 1, "ok": true, "tags": []})");
-  CHECK(ctl::serialize(document, ctl::Format::kYaml) ==
+  const auto document = cli::Json::parse(R"({"name": "no", "size": 1, "ok": true, "tags": []})");
+  CHECK(cli::serialize(document, cli::Format::kYaml) ==
         "name: \"no\"\nsize: 1\nok: true\ntags: []\n");
 }
 
 TEST_CASE("a line of progress has only what is known", "[lvmctl]") {
   const std::chrono::seconds elapsed{64};
-  CHECK(ctl::progress_line("copying", kGibi, 4 * kGibi, elapsed, true) ==
+  CHECK(cli::progress_line("copying", kGibi, 4 * kGibi, elapsed, true) ==
         "copying [#####---------------]  25%  1Gi of 4Gi  16Mi/s  3m13s left");
-  CHECK(ctl::progress_line("copying", 0, kGibi, elapsed, false) == "copying  0 of 1Gi");
-  CHECK(ctl::progress_line("copying", kGibi, 0, elapsed, true) == "copying  1Gi  16Mi/s");
-  CHECK(ctl::progress_line("opening", 0, 0, elapsed, true) == "opening");
-}
-
-TEST_CASE("a pool leaves room for its metadata and the spare copy", "[lvmctl]") {
-  const auto size = [](const char* option) { return ctl::pool_size(option, 8 * kGibi, 4 * kMebi); };
-  CHECK(size("50%").value().data_bytes == 4 * kGibi);
-  CHECK(size("1025Mi").value().data_bytes == kGibi);
-  const ctl::PoolSize all = size("100%").value();
-  CHECK(all.metadata_bytes == 16 * kMebi);
-  CHECK(all.data_bytes == 8 * kGibi - 32 * kMebi);
-  const auto code = [&size](const char* option) {
-    const auto result = size(option);
-    return result ? Code::kOk : result.error().code;
-  };
-  CHECK(code("8Gi") == Code::kResourceExhausted);
-  for (const char* const wrong : {"0%", "101%", "%", "half"})
-    CHECK(code(wrong) == Code::kInvalidArgument);
+  CHECK(cli::progress_line("copying", 0, kGibi, elapsed, false) == "copying  0 of 1Gi");
+  CHECK(cli::progress_line("copying", kGibi, 0, elapsed, true) == "copying  1Gi  16Mi/s");
+  CHECK(cli::progress_line("opening", 0, 0, elapsed, true) == "opening");
 }
 
 TEST_CASE("a key stays a string in YAML", "[lvmctl]") {
-  CHECK(ctl::serialize({{"n", 1}, {"012", 2}, {"name", 3}}, ctl::Format::kYaml) ==
+  CHECK(cli::serialize({{"n", 1}, {"012", 2}, {"name", 3}}, cli::Format::kYaml) ==
         "\"n\": 1\n\"012\": 2\nname: 3\n");
 }
 
 TEST_CASE("a flag of kubelet is found in each form, and the last one counts", "[lvmctl]") {
-  CHECK(ctl::flag_value({"kubelet", "--root-dir=/a", "--root-dir", "/b"}, "root-dir") == "/b");
-  CHECK(ctl::flag_value({"k3s", "agent", "--kubelet-arg=root-dir=/a"}, "root-dir") == "/a");
-  CHECK(ctl::flag_value({"k3s", "--kubelet-arg", "root-dir=/a"}, "root-dir") == "/a");
-  CHECK(ctl::flag_value({"kubelet", "--root-dirs=/a", "--root-dir"}, "root-dir").empty());
+  CHECK(cli::flag_value({"kubelet", "--root-dir=/a", "--root-dir", "/b"}, "root-dir") == "/b");
+  CHECK(cli::flag_value({"k3s", "agent", "--kubelet-arg=root-dir=/a"}, "root-dir") == "/a");
+  CHECK(cli::flag_value({"k3s", "--kubelet-arg", "root-dir=/a"}, "root-dir") == "/a");
+  CHECK(cli::flag_value({"kubelet", "--root-dirs=/a", "--root-dir"}, "root-dir").empty());
 }
 
 TEST_CASE("a volume is found by its name, path or claim, and is never guessed", "[lvmctl]") {
@@ -103,7 +86,7 @@ TEST_CASE("a volume is found by its name, path or claim, and is never guessed", 
   device_class.set_name("ssd");
   device_class.set_volume_group("a");
   const auto found = [&node](const char* name, const char* in_class) {
-    const auto volume = ctl::find_volume(node, name, in_class);
+    const auto volume = cli::find_volume(node, name, in_class);
     return volume ? volume->path() : std::string{::lvmd::to_string(volume.error().code)};
   };
   CHECK(found("b/data", "") == "/dev/b/data");
@@ -117,12 +100,12 @@ TEST_CASE("a volume is found by its name, path or claim, and is never guessed", 
 }
 
 TEST_CASE("the configuration of a bundle has no comments and no unknown values", "[lvmctl]") {
-  const std::string redacted = ctl::redact_config(
+  const std::string redacted = cli::redact_config(
       "# s3cret\nlvm-command-prefix: [env, A=s3cret, lvm]\n"
       "device-classes:\n  - {name: ssd, volume-group: vg0, token: s3cret}\n");
   CHECK(redacted.contains("vg0"));
   CHECK_FALSE(redacted.contains("s3cret"));
-  CHECK_FALSE(ctl::redact_config("token: [s3cret").contains("s3cret"));
+  CHECK_FALSE(cli::redact_config("token: [s3cret").contains("s3cret"));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
-#include "lvmctl/scheduling.hpp"
+#include "lvmctl/cluster/scheduling.hpp"
 #include "tests/catch_runner/catch.hpp"
 
-namespace lvmd::ctl {
+namespace lvmd::cli {
 
 TEST_CASE("a target must be able to run the pod [C-MOVE-8]", "[lvmctl]") {
   const Json node = Json::parse(R"({"metadata": {"name": "b", "labels": {"host": "b", "gen": "7"}},
@@ -42,4 +42,4 @@ TEST_CASE("a target must be able to run the pod [C-MOVE-8]", "[lvmctl]") {
   CHECK(affinity("podAffinity", term).empty());
 }
 
-}  // namespace lvmd::ctl
+}  // namespace lvmd::cli

@@ -71,7 +71,7 @@ TEST_CASE("a mirror whose legs share a disk is degraded [P-COND-1]", "[model]") 
 TEST_CASE("an unusable file system matters more than a lost leg [P-COND-1]", "[model]") {
   const VolumeGroup group = group_with_legs("raid1", "mp", "Ii");
   CHECK(condition_of(group, *group.find("v"), {Fault::kLostWrites})
-            .message.contains("lvmctl disk replace id0"));
+            .message.contains("lvconvert --repair"));
   CHECK(condition_of(group, *group.find("v"), {Fault::kDamaged})
             .message.contains("lvmctl repair vg/v"));
 }

@@ -181,12 +181,12 @@ TEST_CASE("the metadata of a pool doubles first, and may take the reserve [P-GRO
              Catch::Contains("metadata of thin pool vg/pool") && Catch::Contains("add a disk"));
 }
 
-TEST_CASE("a pool does not grow while a leg has failed [P-DISK-1]", "[model]") {
+TEST_CASE("a pool does not grow while a leg has failed [P-DISK-6]", "[model]") {
   VolumeGroup group = group_with_usage(90, 5, 100);
   REQUIRE(extension_with(group).is_possible());
   group.logical_volumes[0].disk_access = DiskAccess::kDegraded;
   CHECK_FALSE(extension_with(group).is_possible());
-  CHECK(extension_with(group).obstacle.contains("lvmctl disk replace"));
+  CHECK(extension_with(group).obstacle.contains("lvconvert --repair"));
 }
 
 TEST_CASE("a striped pool grows by whole stripes [P-GROW-1]", "[model]") {

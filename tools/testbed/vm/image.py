@@ -22,6 +22,7 @@ UPLOADS = {
     HERE / "guest/agent.py": "/usr/local/sbin/vm-agent",
     HERE / "guest/vm-agent.service": "/etc/systemd/system/vm-agent.service",
     HERE / "guest/10-vm.network": "/etc/systemd/network/10-vm.network",
+    HERE.parents[2] / "packaging/udev/lvmd.rules": "/lvmd.rules",
     HERE / "guest/customize.sh": "/customize.sh",  # runs after the uploads; removes itself
 }
 # An initrd for this machine alone is made and unpacked much faster than a general one.

@@ -186,6 +186,10 @@ class Machine:
             "block_set_io_throttle", device=disk, bps=bytes_per_second, bps_rd=0, bps_wr=0, iops=0,
             iops_rd=0, iops_wr=0)
 
+    def resize(self, disk: str, size: int) -> None:
+        """Gives the disk ("data1") this number of bytes. The guest notices it a moment later."""
+        self._running()[1].execute("block_resize", device=disk, size=size)
+
     def write_file(self, path: str, content: bytes, mode: int = 0o644) -> None:
         """Creates or replaces a file. Creates missing directories."""
         self.run(

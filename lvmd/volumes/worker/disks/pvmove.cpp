@@ -308,7 +308,7 @@ class NoEvents final : public WorkerEventSink {
 
 Status move_range(const std::vector<std::string>& words) {
   if (words.size() != 3 && words.size() != 5)
-    return fail(Code::kInvalidArgument, "invalid arguments: only lvmctl starts this program");
+    return fail(Code::kInvalidArgument, "invalid arguments: only lvmd-admin starts this program");
   RETURN_IF_ERROR(block_signals({SIGTERM, SIGINT, SIGHUP, SIGPIPE}));
   const UniqueFd only_one{::open("/run/lvmd/pvmove.running", O_RDONLY | O_CREAT | O_CLOEXEC, 0600)};
   if (!only_one || ::flock(only_one.get(), LOCK_EX) != 0) return fail_errno(errno, "flock");

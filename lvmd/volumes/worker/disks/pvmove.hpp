@@ -15,7 +15,7 @@ namespace lvmd::volumes::worker {
 // `erases`, lvmd later erases the partial copies. Blocks. Idempotent.
 [[nodiscard]] Status abort_moves(GroupReader& group, bool erases);
 
-// The main() of lvmd-pvmove, which lvmctl starts, and which outlives it:
+// The main() of lvmd-pvmove, which lvmd-admin starts, and which outlives it:
 //
 //   lvmd-pvmove VG erase|keep [SOURCE:FIRST-LAST DESTINATION:FIRST-LAST]
 //

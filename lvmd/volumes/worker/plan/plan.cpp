@@ -265,8 +265,10 @@ Result<Plan> plan_snapshot(const model::VolumeGroup& group, const model::ClassCa
       .commands = {},
       .intent = intent_of(Intent::Kind::kSnapshot, group, request.name, nullptr, spec.creation),
       .metadata_increase = model::max_metadata_bytes(variable_tags(spec), 1)};
-  if (!device_class.is_thin()) {
+  // The copy of a damaged volume would count as healthy.
+  if (!device_class.is_thin() || model::find_value(source->tags, model::kDamagedKey))
     RETURN_IF_ERROR(model::check_accessible(group, *source));
+  if (!device_class.is_thin()) {
     ASSIGN_OR_RETURN(const auto reserve, backup_reserve(group, device_class, size));
     plan.commands.push_back(thick_snapshot_command(spec, request.name, reserve));
     // The snapshot has data of its source as soon as it exists, even if it is then rolled back.

@@ -78,7 +78,7 @@ std::vector<std::string> tags_after(const model::LogicalVolume& lv,
   for (const std::string& tag : lv.tags)
     if (const std::string_view key = model::private_key(tag);
         key != model::kModeKey && key != model::kFileSystemKey && key != model::kRevertedKey &&
-        key != model::kLineageKey)
+        key != model::kLineageKey && key != model::kDamagedKey)
       tags.push_back(tag);
   return tags;
 }
@@ -165,6 +165,8 @@ Result<Plan> plan_revert(const model::VolumeGroup& group, const model::ClassCata
   if (!model::find_value(lv->tags, model::kAcceptedKey))
     RETURN_IF_ERROR(model::check_restored("name", *lv));
   RETURN_IF_ERROR(check_no_dependents(group, *lv));
+  if (model::find_value(snapshot->tags, model::kDamagedKey))
+    RETURN_IF_ERROR(model::check_accessible(group, *snapshot));
   RETURN_IF_ERROR(check_reloadable(group, *snapshot));
   RETURN_IF_ERROR(model::check_complete(group));
   const std::vector<std::string> tags = tags_after(*lv, *snapshot, request);

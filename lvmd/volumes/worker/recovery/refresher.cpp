@@ -116,9 +116,9 @@ std::optional<Status> Refresher::refresh(const model::VolumeGroup& group,
   if (const auto* const pool = group.find(lv.pool);
       pool != nullptr && (!pool->pool_condition || pool->disk_access >= model::DiskAccess::kStale))
     return std::nullopt;
-  if (lv.disk_access != model::DiskAccess::kStale) {
-    if (lv.partial) return std::nullopt;
-  } else if (!devmapper::is_closed(makedev(lv.device->major, lv.device->minor)).value_or(false)) {
+  // A leg that has returned may have writes that the other one lacks, so a person must rebuild it.
+  if (lv.disk_access != model::DiskAccess::kStale) return std::nullopt;
+  if (!devmapper::is_closed(makedev(lv.device->major, lv.device->minor)).value_or(false)) {
     schedule(Clock::now() + kCloseInterval);
     return std::nullopt;
   }

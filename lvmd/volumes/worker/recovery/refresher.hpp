@@ -1,8 +1,8 @@
 // Reconnects volumes to a disk that has left the host and returned [P-COND-2], and finds out
 // whether inactive thin pools can be activated [P-COND-3].
 //
-// A disk may lose its write cache when it leaves. A volume that is in use therefore keeps failing,
-// unless another leg has its data: its user would otherwise continue on data that it never wrote.
+// A disk may lose its write cache when it leaves. A volume that is in use therefore keeps failing:
+// its user would otherwise continue on data that it never wrote.
 #pragma once
 
 #include <chrono>

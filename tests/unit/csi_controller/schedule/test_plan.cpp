@@ -208,6 +208,17 @@ TEST_CASE("a backup fails if its node dies, and releases its claim [C-SCHED-8]",
   CHECK(world.store.size() == 2);
 }
 
+TEST_CASE("the backup of a dead node also fails if its claim is gone [C-SCHED-8]", "[schedule]") {
+  BackupWorld world = with_two_backups();
+  world.outcome = Phase::kUnderWay;
+  CHECK(world.run_next_day().empty());
+  world.is_node_dead = true;
+  world.let_node_work();
+  world.objects.claims.clear();
+  CHECK(world.run().contains("is down"));
+  CHECK(world.run().empty());
+}
+
 TEST_CASE("a backup whose object has lost its status is not deleted [C-SCHED-6]", "[schedule]") {
   BackupWorld world = with_two_backups();
   const auto before = world.store;

@@ -24,9 +24,10 @@ metadata::ThinPoolFacts facts() {
   return {.transaction_id = 1, .chunk_sectors = 128, .chunks = 100, .thin_ids = {7}};
 }
 
-Result<std::string> recover(const ThinImage& image) {
+Result<std::string> recover(const ThinImage& image,
+                            metadata::CommitChoice choice = metadata::CommitChoice::kAlsoOld) {
   std::ostringstream xml;
-  RETURN_IF_ERROR(metadata::recover_thin_metadata(image.open().get(), facts(), xml));
+  RETURN_IF_ERROR(metadata::recover_thin_metadata(image.open().get(), facts(), choice, xml));
   return xml.str();
 }
 
@@ -186,6 +187,56 @@ TEST_CASE("thin metadata: the newest intact commit is recovered", "[metadata][P-
   CHECK(recover(image).value().contains(R"(origin_begin="0" data_begin="10" length="3")"));
 }
 
+TEST_CASE("thin metadata: an old commit is taken only on request", "[metadata][P-DISK-11]") {
+  ThinImage image;
+  image.commit(image.mappings({{0, 10}}), 1);
+  SECTION("the superblock is damaged") {}
+  SECTION("the kernel has written the superblock of an empty pool") {
+    image.publish(image.node(ThinImage::kLeaf, 8, {}), image.node(ThinImage::kLeaf, 24, {}), 128);
+  }
+  CHECK_FALSE(metadata::find_damaged_volumes(image.open().get(), facts()));
+  CHECK_FALSE(recover(image, metadata::CommitChoice::kOnlyLast));
+  CHECK(recover(image).value().contains(R"(data_begin="10")"));
+}
+
+TEST_CASE("thin metadata: damage costs only the mappings below it", "[metadata][P-DISK-11]") {
+  ThinImage image;
+  const auto shared = image.mappings({{0, 10}});
+  const auto own = image.mappings({{1, 11}});
+  const auto last = image.mappings({{2, 12}});
+  const auto first_root = image.branch({{0, shared}, {1, own}, {2, last}});
+  const auto second_root = image.branch({{0, shared}, {1, image.mappings({{1, 21}, {5, 25}})}});
+  publish_pair(image, first_root, second_root, 3);
+  metadata::ThinPoolFacts pool = facts();
+  pool.thin_ids = {1, 2};
+  using Ids = std::set<std::uint64_t>;
+  // The block, the damaged volumes, and the first chunk of each range that is left.
+  const std::vector<std::tuple<std::uint64_t, Ids, std::vector<int>>> cases{
+      {own, {1}, {10, 12, 10, 21, 25}},
+      {shared, {1, 2}, {11, 21, 25}},
+      {first_root, {1}, {10, 21, 25}},
+      // The details.
+      {second_root + 2, {}, {10, 10, 21, 25}}};
+  for (const auto& [block, damaged, firsts] : cases) {
+    CAPTURE(block);
+    ThinImage copy = image;
+    copy.damage(block);
+    CHECK(metadata::find_damaged_volumes(copy.open().get(), pool) == damaged);
+    std::ostringstream xml;
+    REQUIRE(metadata::recover_thin_metadata(copy.open().get(), pool,
+                                            metadata::CommitChoice::kOnlyLast, xml));
+    std::vector<int> found;
+    std::istringstream words{xml.str()};
+    for (std::string word; words >> word;)
+      if (word.starts_with("data_begin="))
+        found.push_back(std::stoi(word.substr(word.find('"') + 1)));
+    CHECK(found == firsts);
+  }
+  // A write of the tree is lost, so it disagrees with the details.
+  publish_pair(image, image.branch({{0, shared}}), second_root, 3);
+  CHECK(metadata::find_damaged_volumes(image.open().get(), pool) == Ids{1});
+}
+
 TEST_CASE("thin metadata: reserved chunks do not hide a commit", "[metadata][P-GROW-6]") {
   ThinImage image;
   image.commit(image.mappings({{0, 10}}), 1);
@@ -224,11 +275,12 @@ TEST_CASE("thin metadata: intact mappings need no details", "[metadata][P-DISK-7
 
   ThinImage repaired;
   const auto is_accepted = [&] {
-    return metadata::check_repaired_metadata(image.open().get(), repaired.open().get(), facts())
-        .has_value();
+    return metadata::has_same_mappings(image.open().get(), repaired.open().get(), facts());
   };
   CHECK_FALSE(is_accepted());
   repaired.last_commit(repaired.mappings({{0, 10}}));
+  CHECK_FALSE(is_accepted());
+  repaired.last_commit(repaired.mappings({{0, 10}, {1, 12}}));
   CHECK_FALSE(is_accepted());
   repaired.last_commit(repaired.mappings({{0, 10}, {1, 11}}));
   CHECK(is_accepted());

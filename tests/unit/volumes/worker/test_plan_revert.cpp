@@ -51,6 +51,14 @@ TEST_CASE("a revert removes the volume only when its replacement is complete [P-
   CHECK(commands[4].ends_with("lineage=first vg0/monday"));
 }
 
+TEST_CASE("the damage of a repair follows the content in a revert [P-DISK-11]", "[worker]") {
+  RevertCase given;
+  given.lv.tags = {"lvmd.v1:damaged=mappings"};
+  CHECK_FALSE(lines(given.revert().value()).at(3).contains("damaged"));
+  given.snapshot.tags = std::exchange(given.lv.tags, {});
+  CHECK_FALSE(given.revert());
+}
+
 TEST_CASE("the target of a move is reverted only after its acceptance [P-MOVE-8]", "[worker]") {
   RevertCase given;
   given.lv.tags = {"lvmd.v1:restore=m1"};

@@ -27,7 +27,8 @@ for unit in blk-availability.service e2scrub_reap.service systemd-networkd-wait-
   podman.service podman.socket podman-auto-update.service podman-restart.service \
   getty@tty1.service serial-getty@ttyS0.service \
   apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer \
-  podman-auto-update.timer systemd-tmpfiles-clean.timer; do
+  podman-auto-update.timer systemd-tmpfiles-clean.timer \
+  mdcheck_start.timer mdcheck_continue.timer mdmonitor-oneshot.timer; do
   ln -sf /dev/null "$units/$unit"
 done
 
@@ -39,6 +40,12 @@ out=$root.out
 mkdir -p "$out"
 cp -L "$root/vmlinuz" "$out/kernel"
 cp -L "$root/initrd.img" "$out/initrd"
+# The initrd has LVM and mdadm. On a host, the package adds lvmd's udev rules to it.
+for number in 12 59; do
+  install -D -m 644 "$root/lvmd.rules" "$root/rules/usr/lib/udev/rules.d/$number-lvmd.rules"
+done
+chroot "$root" sh -c 'cd /rules && find . -type f | cpio -o -H newc --quiet | gzip' >>"$out/initrd"
+rm -r "$root/lvmd.rules" "$root/rules"
 
 # mmdebstrap mounts /proc, /sys and /dev in the root if it may. A bind mount shows the root without
 # them.

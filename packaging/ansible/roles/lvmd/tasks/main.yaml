@@ -16,6 +16,11 @@
 - name: Install the package
   ansible.builtin.include_tasks: "{{ ansible_facts.pkg_mgr }}.yaml"
 
+- name: Install mdadm for the mirror
+  when: lvmd_mirror | bool
+  ansible.builtin.package:
+    name: mdadm
+
 - name: Read the installed version
   ansible.builtin.command: lvmctl --version
   register: lvmd_installed

@@ -1,0 +1,16 @@
+// The commands that show the health of the host.
+#pragma once
+
+#include <string>
+
+#include "lib/base/result.hpp"
+#include "lib/cli/options.hpp"
+
+namespace lvmd::cli {
+
+// An error without a message only sets the exit code: the output already shows the problem.
+[[nodiscard]] Status show_status(const GlobalOptions& global, bool watch);
+// Also writes an archive to the path `bundle` unless that is empty.
+[[nodiscard]] Status doctor(const GlobalOptions& global, const std::string& bundle);
+
+}  // namespace lvmd::cli

@@ -1,0 +1,153 @@
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <thread>
+
+#include "lib/base/state_directory.hpp"
+#include "lib/cli/terminal.hpp"
+#include "lib/client/connection.hpp"
+#include "lvmd/admin/commands.hpp"
+#include "lvmd/admin/plan/service_plan.hpp"
+#include "lvmd/admin/plan/storage_plan.hpp"
+#include "lvmd/v1/status.grpc.pb.h"
+
+namespace lvmd::admin {
+namespace {
+
+ServiceState read_service(bool has_config) {
+  ServiceState state{.has_config = has_config,
+                     .has_drop_in = cli::exists(kCsiDropIn),
+                     .program = cli::lvmd_program()};
+  for (const char* const unit : {kService, kCsiSocket}) {
+    if (cli::unit_property(unit, "ActiveState") == "active") state.active_units.insert(unit);
+    if (cli::unit_property(unit, "UnitFileState") == "enabled") state.enabled_units.insert(unit);
+  }
+  return state;
+}
+
+Status check_host(const std::string& socket_path, const Settings& settings,
+                  const ServiceState& service) {
+  if (cli::unit_property("lvmd.socket", "LoadState") != "loaded")
+    return fail(
+        Code::kFailedPrecondition,
+        "systemd does not know lvmd's units: install the package lvmd on a host that runs systemd");
+  // Starting a socket unit would take the path from the process that listens on it.
+  const auto is_taken = [&service](const std::string& unit, const std::string& path) {
+    return !service.active_units.contains(kService) &&
+           cli::unit_property(unit, "ActiveState") != "active" && cli::try_connect(path) == 0;
+  };
+  if (is_taken("lvmd.socket", socket_path) ||
+      (settings.csi && is_taken(kCsiSocket, settings.csi->socket_path())) ||
+      cli::is_service_foreign())
+    return fail(Code::kFailedPrecondition,
+                "TopoLVM is installed on this host: run `lvmctl doctor`, and follow the migration "
+                "guide of lvmd's manual");
+  std::error_code ignored;
+  if (const std::string path = "/dev/" + settings.volume_group;
+      cli::exists(path) && !std::filesystem::is_directory(path, ignored))
+    return fail(Code::kInvalidArgument, "{} exists: choose another --volume-group", path);
+  return {};
+}
+
+// A file without a name shows the limit of the file system, and leaves nothing behind. Not every
+// file system has such files.
+Status check_file_size(const std::string& option) {
+  ASSIGN_OR_RETURN(const auto size, cli::parse_size("--loop", option));
+  const char* const directory = cli::exists(kStateDirectory) ? kStateDirectory : "/var/lib";
+  const UniqueFd fd{::open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600)};
+  if (!fd || ::ftruncate(fd.get(), static_cast<off_t>(size)) == 0 || errno != EFBIG) return {};
+  return fail(Code::kInvalidArgument,
+              "--loop {} is too large for the file system of {}: pass a smaller size", option,
+              kLoopFile);
+}
+
+Status wait_until_healthy(const std::string& socket_path, const std::string& volume_group) {
+  ASSIGN_OR_RETURN(const auto state, read_state({volume_group}));
+  // lvmd needs a moment to notice a new disk.
+  const auto disks = std::ssize(state.group.physical_volumes);
+  client::Connection connection{socket_path, std::chrono::minutes{1}};
+  const auto stub = connection.stub<v1::StatusService>();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes{1};
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds{250})) {
+    const auto node =
+        connection.call(*stub, &v1::StatusService::Stub::GetStatus, v1::GetStatusRequest{});
+    if (!node)
+      return fail(Code::kUnavailable,
+                  "lvmd does not respond on {}: `lvmctl doctor` shows the reason", socket_path);
+    const auto& groups = node->volume_groups();
+    const auto group = std::ranges::find(groups, volume_group, &v1::VolumeGroupStatus::name);
+    if (group == groups.end())
+      return fail(Code::kFailedPrecondition,
+                  "the running lvmd does not know volume group {}: run `systemctl reload lvmd`",
+                  volume_group);
+    if (group->healthy() && group->disks_size() >= disks) return {};
+    if (std::chrono::steady_clock::now() > deadline)
+      return fail(Code::kUnavailable, "lvmd cannot use volume group {} yet: {}", volume_group,
+                  group->message());
+  }
+}
+
+void warn_of_options(const cli::SetupOptions& options, const cli::Kubelet& kubelet,
+                     bool has_config) {
+  if (options.kubernetes && !kubelet.is_found && options.kubelet_root.empty())
+    cli::note("warning: found no kubelet, so its directory is assumed to be " + kubelet.root);
+  if (!has_config && !options.kubernetes && kubelet.is_found)
+    cli::note("warning: this host has a kubelet, which lvmd serves only if you add --kubernetes");
+}
+
+}  // namespace
+
+Status setup(const cli::GlobalOptions& global, const cli::PlanOptions& plan,
+             const cli::SetupOptions& options) {
+  ASSIGN_OR_RETURN(const auto lock, cli::lock_host());
+  if (global.config_path != config::kDefaultConfigPath || !global.socket_path.empty())
+    return fail(Code::kInvalidArgument, "lvmd.service reads {}: omit --config and --socket",
+                config::kDefaultConfigPath);
+  ASSIGN_OR_RETURN(const auto existing, read_config(global.config_path));
+  const config::Config config = existing.value_or(config::Config{});
+  const cli::Kubelet kubelet = cli::find_kubelet();
+  ASSIGN_OR_RETURN(const auto settings, plan_settings(options, existing, kubelet));
+  warn_of_options(options, kubelet, existing.has_value());
+  const ServiceState service = read_service(existing.has_value());
+  RETURN_IF_ERROR(check_host(config.socket_path, settings, service));
+  if (!options.loop_size.empty()) RETURN_IF_ERROR(check_file_size(options.loop_size));
+
+  StorageRequest request{.options = options, .pools = settings.thin_pools};
+  Query query{.volume_group = settings.volume_group,
+              .classes = config.catalog.device_classes,
+              .with_layout = options.mirror};
+  if (options.mirror || options.pool_size != cli::SetupOptions{}.pool_size) {
+    ASSIGN_OR_RETURN(const auto state, read_state({settings.volume_group}));
+    if (options.mirror)
+      std::ranges::copy(disks_to_mirror(state), std::back_inserter(request.options.disks));
+    for (const std::string& pool : settings.thin_pools)
+      if (state.exists && state.group.find(pool) != nullptr &&
+          options.pool_size != cli::SetupOptions{}.pool_size)
+        cli::note(fmt::format(
+            "{0} exists, so --pool-size has no effect: `lvextend --size +1G {0}` extends it",
+            state.path_of(pool)));
+  }
+  query.disks = request.options.disks;
+  for (const std::string& disk : query.disks)
+    std::erase(request.array_ids[disk] = cli::new_uuid(), '-');
+  const auto planner = [&](const GroupState& state) -> Result<Steps> {
+    ASSIGN_OR_RETURN(auto storage, plan_storage(state, request));
+    std::ranges::move(plan_service(service, settings, storage.group.size()),
+                      std::back_inserter(storage.steps));
+    return std::move(storage.steps);
+  };
+  ASSIGN_OR_RETURN(const auto steps, run_job(plan, {query, planner}));
+  if (plan.dry_run) return {};
+  RETURN_IF_ERROR(wait_until_healthy(config.socket_path, settings.volume_group));
+  if (is_structured(plan.format)) return {};
+  cli::print("lvmd is ready. `lvmctl status` shows its space.\n");
+  if (steps != 0 && !options.disks.empty())
+    cli::print(
+        fmt::format("If the disks have held data before, run `lvmd erase-free-space {}` once.\n",
+                    settings.volume_group));
+  return {};
+}
+
+}  // namespace lvmd::admin
