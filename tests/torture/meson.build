@@ -15,7 +15,7 @@ executable(
   cpp_args: test_args,
   override_options: test_options,
   dependencies: [
-    cli_dep,
+    cli11_dep,
     csi_proto_dep,
     fmt_dep,
     google_rpc_proto_dep,

@@ -33,6 +33,8 @@ class Fault(ABC):
     the tenants then get a pool that does not grow."""
     breaks_disk: bool = False
     """True if the round compares the conditions of the volumes with reads, before and after `heal`."""
+    masked: bool = False
+    """True if the tenants must not notice the fault, so that it excuses none of their errors."""
     off: str = ""
     """The reason why the kind runs only on request; "" if it runs by default."""
 
@@ -48,6 +50,10 @@ class Fault(ABC):
 
     def heal(self) -> None:
         """Restores the state before `inject`, by any means of an administrator."""
+
+    def misreported(self, healed: bool) -> list[str]:
+        """What lvmd reports wrongly while the fault lasts, or after `heal`."""
+        return []
 
     @property
     def ends_client(self) -> bool:

@@ -115,23 +115,6 @@ class Replacement(Fault):
                            timeout=1800)
 
 
-class DeadLeg(Replacement):
-    name = "disk-dead"
-    how = "dm-error below one half of the mirrors, and lvmctl disk replace after 16 to 20 s"
-    hold = (16.0, 20.0)
-    told = True
-
-    def inject(self) -> None:
-        super().inject()
-        self.fixture.swap(self._old, f"0 {_SECTORS} error")
-
-    def heal(self) -> None:
-        super().heal()
-        disk, start = PVS[self._old]
-        self.fixture.shell(f"dd if=/dev/zero of={disk} seek={start} count=8 oflag=direct")
-        self.fixture.swap(self._old, linear_table(self._old))
-
-
 class GroupFull(Fault):
     name = "vg-full"
     how = "a volume made by hand that takes all free extents, for 2 to 5 s"
@@ -198,5 +181,5 @@ class MetadataFull(Fault):
             "exit 0; done; exit 1", timeout=180)
 
 
-FAULTS: list[type[Fault]] = [Suspend, Hang, Error, Flakey, PvAway, RenamedDisk, Replacement, DeadLeg,
+FAULTS: list[type[Fault]] = [Suspend, Hang, Error, Flakey, PvAway, RenamedDisk, Replacement,
                              GroupFull, PoolFull, MetadataFull]

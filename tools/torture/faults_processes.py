@@ -179,8 +179,8 @@ class PowerCut(Fault):
 
 
 FAULTS: list[type[Fault]] = [
-    *_of_each(_Kill, "kill", "SIGKILL of the {}"), KillMounter, KillAll, KillStorm,
+    PowerCut, *_of_each(_Kill, "kill", "SIGKILL of the {}"), KillMounter, KillAll, KillStorm,
     KillWithEmptyPools, KillWithInactivePools,
     *_of_each(_Stop, "stop", "SIGSTOP of the {}, SIGCONT after 2 to 5 s"),
-    Freeze, Restart, Reload, PowerCut,
+    Freeze, Restart, Reload,
 ]

@@ -10,15 +10,14 @@ from tools.testbed.vm import Machine
 
 from . import facts
 from .layout import (
-    CONFIG, ERASURE_PREFIX, EXTENT, FAULTY_GROUP, GROUPS, LANE_GROUPS, MIRRORED_GROUP, POOL,
-    POOL_BYTES, POOL_DISK, PV_BYTES, PVS, SLOT, TENANT_DISK, TENANT_GROUP, linear_table,
-    tenant_config,
+    CONFIG, DATA_OFFSET, ERASURE_PREFIX, EXTENT, FAULTY_GROUP, GROUPS, LANE_GROUPS, MEMBER_DISK_BYTES,
+    MEMBER_DISKS, MEMBERS, MIRRORED_GROUP, POOL, POOL_BYTES, POOL_DISK, PV_BYTES, PVS, SIDES, SLOT,
+    TENANT_ARRAY, TENANT_GROUP, linear_table, tenant_config,
 )
 from .model import Entry, Operation, Volume
 from .plan import lines
 from .tally import RIGHT_AGAIN_SECONDS
 from .tenants.combination import DIRECTORY as TENANCY
-from .tenants.combination import GROUP_BYTES
 
 CONFIG_PATH = "/etc/topolvm/lvmd.yaml"
 _SLOW_SECONDS = 300
@@ -28,6 +27,14 @@ _STOP_FILE = "/run/torture-stop"
 _DIRECTORY = "/torture"
 CLIENT = "/usr/lib/lvmd/tests/torture-client"
 _DEVICES_PATH = "/usr/local/sbin/torture-devices"
+# udev assembles the tenants' array. Beside other IO, md would copy only 1 MB/s.
+_DEVICES = """\
+#!/bin/sh
+set -e
+modprobe -a dm_thin_pool raid1
+echo 200000 >/proc/sys/dev/raid/speed_limit_min
+udevadm settle
+""" + "".join(f"dmsetup create {name} --table '{linear_table(name)}'\n" for name in PVS | MEMBERS)
 _UNIT = f"""\
 [Unit]
 Description=The devices below the volume groups of the torture run
@@ -81,8 +88,11 @@ class Read:
 class Fixture:
     def __init__(self, machine: Machine) -> None:
         self.machine = machine
-        script = "".join(f"dmsetup create {pv} --table '{linear_table(pv)}'\n" for pv in PVS)
-        machine.write_file(_DEVICES_PATH, f"#!/bin/sh\nset -e\nmodprobe dm_thin_pool\nudevadm settle\n{script}".encode(), 0o755)
+        for disk in MEMBER_DISKS:
+            machine.resize(disk, MEMBER_DISK_BYTES)
+            self.shell(f"until test $(blockdev --getsize64 /dev/disk/by-id/virtio-{disk}) = "
+                       f"{MEMBER_DISK_BYTES}; do sleep 0.2; done")
+        machine.write_file(_DEVICES_PATH, _DEVICES.encode(), 0o755)
         machine.write_file("/etc/systemd/system/torture-devices.service", _UNIT.encode())
         self.shell(_PREPARE)
         for group, pvs in ((FAULTY_GROUP, f"{POOL_DISK} /dev/mapper/pv_a1"),
@@ -91,8 +101,12 @@ class Fixture:
             self.shell(f"pvcreate -q -y --metadatasize 128k --dataalignment 128k "
                        f"--setphysicalvolumesize {PV_BYTES}b {pvs} && vgcreate -q {group} {pvs}")
             self._create_pool(group)
-        self.shell(f"pvcreate -q -y --setphysicalvolumesize {GROUP_BYTES}b {TENANT_DISK} && "
-                   f"vgcreate -q {TENANT_GROUP} {TENANT_DISK} && "
+        # The array is that of `lvmctl setup --mirror`, but new disks are equal without a first copy.
+        members = " ".join(f"/dev/mapper/{side[0]}" for side in SIDES)
+        self.shell(f"mdadm --create {TENANT_ARRAY} --run --level=1 --raid-devices=2 --metadata=1.2 "
+                   f"--bitmap=internal --homehost=any --data-offset={DATA_OFFSET // 1024}K "
+                   f"--assume-clean {members} && udevadm settle && "
+                   f"vgcreate -q {TENANT_GROUP} {TENANT_ARRAY} && "
                    f"lvcreate -q -y --type thin-pool -l 1 -n {POOL} {TENANT_GROUP}")
         self._tenant_config = tenant_config(None)
         self.write_config(CONFIG)
@@ -219,6 +233,7 @@ class Fixture:
             "udevadm control --ping --timeout=5; ls -l /run/udev/queue; "
             "ps -eo pid,ppid,stat,lstart,wchan:24,args | grep -v ' \\['; cat /proc/locks; ls -li /run/lock/lvm; "
             "for pid in $(pgrep -x lvmd-worker); do timeout 6 strace -f -tt -T -p $pid 2>&1 | tail -40; done; "
+            "cat /proc/mdstat; tail /var/lib/lvmd/arrays/*; timeout 15 lvmctl status; "
             "ls -lR /var/lib/lvmd/intents /run/lvmd; dmsetup info -c; dmsetup table; dmsetup status; "
             "timeout 60 lvs -a -o +lv_tags,lv_uuid,thin_id", timeout=_SLOW_SECONDS).output
 
@@ -255,9 +270,9 @@ class Fixture:
         return suspects
 
     def swap(self, pv: str, table: str) -> None:
-        """Replaces the device-mapper table below a PV, as suddenly as a disk fails."""
+        """Replaces the device-mapper table of a PV or a member, as suddenly as a disk fails."""
         self.shell(f"dmsetup suspend --noflush --nolockfs {pv} && "
-                   f"dmsetup load {pv} --table '{table}' && dmsetup resume {pv}", timeout=60)
+                   f"dmsetup load {pv} <<<'{table}' && dmsetup resume {pv}", timeout=60)
 
     def cut_power(self) -> None:
         """First writes the root file system, which has no journal, to its disk, because it is not

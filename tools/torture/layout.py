@@ -1,12 +1,12 @@
 """The layout of the node under test: three volume groups, each with a thin pool and two classes.
-The lanes of the client use two of them, and the tenants use the third."""
+The lanes of the client use two of them, and the tenants use the third, which is on an md mirror."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
 from .tenants.combination import GROUP as TENANT_GROUP
-from .tenants.combination import MIB, POOL, Combination, device_class
+from .tenants.combination import GROUP_BYTES, MIB, POOL, Combination, device_class
 
 EXTENT = 4 * MIB
 BLOCK = 4096
@@ -53,12 +53,24 @@ PVS = {"pv_a1": (f"{_DISKS}1", PV_START_SECTORS),
        **{f"pv_b{n}": (f"{_DISKS}0", PV_START_SECTORS + n * PV_BYTES // 512) for n in range(3)}}
 POOL_DISK = f"{_DISKS}2"
 """The PV that has the pool of FAULTY_GROUP."""
-TENANT_DISK = f"{_DISKS}3"
+
+TENANT_ARRAY = "/dev/md/tenants"
+DATA_OFFSET = 16 * MIB
+MEMBER_BYTES = DATA_OFFSET + GROUP_BYTES
+SIDES = (("md_a0", "md_a1"), ("md_b0", "md_b1"))
+"""The devices for the tenants' mirror, which has one of each side at any time. The two of a side
+share a disk and replace each other, because the VM has no further disk."""
+_MEMBERS_START_SECTORS = PV_START_SECTORS + 3 * PV_BYTES // 512
+MEMBER_DISKS = ("data0", "data3")
+MEMBER_DISK_BYTES = _MEMBERS_START_SECTORS * 512 + 2 * MEMBER_BYTES
+MEMBERS = {name: (f"/dev/disk/by-id/virtio-{disk}", _MEMBERS_START_SECTORS + n * MEMBER_BYTES // 512)
+           for side, disk in zip(SIDES, MEMBER_DISKS) for n, name in enumerate(side)}
 
 
-def linear_table(pv: str) -> str:
-    """The device-mapper table of an intact PV."""
-    return f"0 {PV_BYTES // 512} linear {PVS[pv][0]} {PVS[pv][1]}"
+def linear_table(name: str) -> str:
+    """The device-mapper table of an intact PV or member."""
+    disk, start = (PVS | MEMBERS)[name]
+    return f"0 {(PV_BYTES if name in PVS else MEMBER_BYTES) // 512} linear {disk} {start}"
 
 
 def round_up(size: int) -> int:

@@ -82,7 +82,7 @@ class Round:
         plan = self._planner.plan(number, self._model)
         self._fixture.start_client(number, plan, _PATIENCE_SECONDS)
         if kind_of_fault is not NoFault:
-            self._tenancy.begin_faults()
+            self._tenancy.begin_faults(fault.masked)
         found: list[Finding] = []
         spans = self._inject(number, fault, chance, found)
         found += self._end()
@@ -103,9 +103,10 @@ class Round:
         self._directory.mkdir(parents=True, exist_ok=True)
         (self._directory / f"round-{number}.log").write_text(evidence, encoding="utf-8")
 
-    def _check_conditions(self, fault: Fault) -> list[Finding]:
+    def _check_conditions(self, fault: Fault, healed: bool) -> list[Finding]:
         paths = self._fixture.falsely_healthy() if fault.breaks_disk else []
-        return [Finding("wrong", f"{path} cannot be read, and is called usable") for path in paths]
+        texts = [f"{path} cannot be read, and is called usable" for path in paths]
+        return [Finding("wrong", text) for text in texts + fault.misreported(healed)]
 
     def _inject(self, number: int, fault: Fault, chance: random.Random,
                 found: list[Finding]) -> list[tuple[int, int]]:
@@ -119,11 +120,11 @@ class Round:
             try:
                 fault.inject()
                 time.sleep(chance.uniform(*fault.hold))
-                found += self._check_conditions(fault)
+                found += self._check_conditions(fault, healed=False)
             finally:
                 fault.heal()
             spans.append((begin, self._fixture.now()))
-            found += self._check_conditions(fault)
+            found += self._check_conditions(fault, healed=True)
             if fault.ends_client:
                 self._fixture.resume_client(number, _PATIENCE_SECONDS)
                 self._tenancy.resume()

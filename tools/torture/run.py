@@ -10,7 +10,7 @@ from pathlib import Path
 
 from tools.testbed.vm import CommandFailed, Machine
 
-from . import faults_disks, faults_processes, tenancy
+from . import faults_disks, faults_members, faults_processes, tenancy
 from .fault import Fault, NoFault
 from .model import Finding, Model
 from .plan import Planner
@@ -19,7 +19,8 @@ from .fixture import Fixture
 from .tally import Kind, Tally
 
 ALL: dict[str, type[Fault]] = {
-    fault.name: fault for fault in (*faults_processes.FAULTS, *faults_disks.FAULTS)}
+    fault.name: fault
+    for fault in (*faults_members.FAULTS, *faults_processes.FAULTS, *faults_disks.FAULTS)}
 
 
 class UnknownFault(Exception):

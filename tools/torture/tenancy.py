@@ -47,7 +47,9 @@ class Tenancy:
                           f"--service-type=exec -p IOAccounting=yes --working-directory={_CODE} "
                           "python3 -m tenants")
 
-    def begin_faults(self) -> None:
+    def begin_faults(self, masked: bool) -> None:
+        if masked:
+            self._fixture.shell(f"touch {DIRECTORY}/masked")
         self._fixture.shell(f"touch {DIRECTORY}/faults && sync -f {DIRECTORY}")
 
     def end_faults(self) -> None:

@@ -13,7 +13,8 @@ from .neighbour import PREFIX, Neighbour
 from .pool import QUEUE_SECONDS, Pool, read_usage
 from .tenant import Tenant
 
-_FAULTS, _STOP, _BEGUN = (Path(DIRECTORY, name) for name in ("faults", "stop", "begun"))
+_FAULTS, _MASKED, _STOP, _BEGUN = (Path(DIRECTORY, name)
+                                   for name in ("faults", "masked", "stop", "begun"))
 _NO_SPACE_TIMEOUT = Path("/sys/module/dm_thin_pool/parameters/no_space_timeout")
 # To wait for a pool that cannot grow only costs time.
 _SHORT_QUEUE_SECONDS = 5
@@ -47,7 +48,7 @@ class Program:
     def _watch_pool(self) -> None:
         can_grow = None
         while True:
-            if _FAULTS.exists():
+            if _FAULTS.exists() and not _MASKED.exists():
                 self._clock.disturbed = self._clock.now()
             if usage := read_usage():
                 self._pool.observe(usage)

@@ -10,7 +10,7 @@ GROUP, POOL = "vg_t", "pool"
 GROUP_BYTES, CHUNK_BYTES = 3 * GIB, 64 * KIB
 DIRECTORY = "/torture/tenancy"
 """Has the combination, the journal, the repository, and the files `faults` and `stop`, with which
-the host announces these phases."""
+the host announces these phases. With the file `masked`, the faults excuse no error."""
 
 POOLS = ("fixed", "growing", "capped")
 ERASURES = ("none", "zero", "discard")
