@@ -23,15 +23,23 @@ from .options import Options
 _TURNS, _TURN_MS, _LIMITED_MS = 60, 250, 6000
 _VERDICTS = {True: "met", False: "missed", None: "none"}
 _MOUNTS = "/run/lvmd/mounts"
-_GROUP = """
+# md copies whole disks, so those of the two mirrors are small.
+_MIRROR_DISKS, _MIRROR_DISK_BYTES = (1, 2, 3, 4), 2 << 30
+_GROUP = f"""
 set -e
 disk=/dev/disk/by-id/virtio-data
-vgcreate -q vg ${disk}0
+for number in {" ".join(map(str, _MIRROR_DISKS))}; do
+  until test $(blockdev --getsize64 $disk$number) = {_MIRROR_DISK_BYTES}; do sleep 1; done
+done
+vgcreate -q vg ${{disk}}0
 lvcreate -qy --type thin-pool -L 512M -n pool vg
-lvmctl setup --yes --mirror --pool-size 512Mi --disk ${disk}1 --disk ${disk}2
+lvmctl setup --yes --mirror --pool-size 512Mi --disk ${{disk}}1 --disk ${{disk}}2
+mdadm --create /dev/md/by-hand --run --level=1 --raid-devices=2 --bitmap=internal ${{disk}}3 ${{disk}}4
+udevadm settle
+vgcreate -q by-hand /dev/md/by-hand
 cat >>/etc/topolvm/lvmd.yaml <<END
-  - {name: single, volume-group: vg, spare-gb: 0}
-  - {name: single-thin, volume-group: vg, type: thin, thin-pool: {name: pool, overprovision-ratio: 5}}
+  - {{name: single, volume-group: vg, spare-gb: 0}}
+  - {{name: single-thin, volume-group: vg, type: thin, thin-pool: {{name: pool, overprovision-ratio: 5}}}}
 END
 systemctl restart lvmd
 """
@@ -49,16 +57,16 @@ for name in encrypted limited-luks; do
   lvmctl mount $name --format ext4 --key-file /root/key
 done
 lvcreate -qy -L 1G -n lv vg
-lvcreate -qy --type raid1 -m 1 -L 1G -n raid1 lvmd
+lvcreate -qy -L 1G -n md by-hand
 lvcreate -qy -L 1040M -n luks vg
 cryptsetup luksFormat -q --pbkdf pbkdf2 --sector-size 512 /dev/vg/luks /root/key
 cryptsetup open --key-file /root/key /dev/vg/luks luks
-for device in /dev/vg/lv /dev/lvmd/raid1 /dev/mapper/luks; do
+for device in /dev/vg/lv /dev/by-hand/md /dev/mapper/luks; do
   mkfs.ext4 -q -E lazy_itable_init=0 $device
   mount --mkdir $device {_MOUNTS}/$(basename $device)
 done
 for path in {_MOUNTS}/*; do dd if=/dev/zero of=$path/file bs=1M count=64 conv=fsync; done
-while dmsetup status --target raid | grep -qv idle; do sleep 1; done
+while grep -qv idle /sys/block/md*/md/sync_action; do sleep 1; done
 """
 # By the option of lvmctl that limits it: fio's pattern, block size and figure, and the limit.
 _LOADS = {
@@ -69,7 +77,7 @@ _LOADS = {
 }
 # A volume of lvmd, another volume, and the smallest ratio. The goals are beside the same made by
 # hand. The others show what a layout costs beside a thick volume.
-_PAIRS = (("plain", "lv", 0.97), ("encrypted", "luks", 0.95), ("mirrored", "raid1", 0.95),
+_PAIRS = (("plain", "lv", 0.97), ("encrypted", "luks", 0.95), ("mirrored", "md", 0.95),
           ("thin", "plain", 0), ("mirrored", "plain", 0), ("mirrored-thin", "plain", 0))
 
 
@@ -79,6 +87,8 @@ def run(progress: Progress, output: Path, _options: Options) -> int:
     with tempfile.TemporaryDirectory(dir=paths.CACHE) as share:
         _copy_fio(Path(share))
         with bench_vm(progress, Path(share)) as machine:
+            for number in _MIRROR_DISKS:
+                machine.resize(f"data{number}", _MIRROR_DISK_BYTES)
             node = Node(machine, _GROUP, None)
             node.shell(_VOLUMES)
             for load in _LOADS:
