@@ -56,15 +56,10 @@ Result<std::set<std::string>> signatures_of(const std::string& path) {
   return types;
 }
 
-std::vector<std::filesystem::path> entries_in(const std::filesystem::path& directory) {
-  std::error_code ignored;
-  return {std::filesystem::directory_iterator{directory, ignored}, {}};
-}
-
 int sector_bytes_of(const std::filesystem::path& directory) {
   const bool is_partition = cli::exists(directory / "partition");
   return static_cast<int>(
-      number_of(first_line(directory / (is_partition ? ".." : ".") / "queue/logical_block_size")));
+      state::number_in(directory / (is_partition ? ".." : ".") / "queue/logical_block_size"));
 }
 
 Result<LoopFile> read_loop_file() {
@@ -180,7 +175,7 @@ class StateReader {
     const dev_t number = state::device_number_of(path);
     if (number == 0) return {};
     const std::filesystem::path directory = state::directory_of(number);
-    disk.size = {number_of(first_line(directory / "size")) * model::kSectorSize};
+    disk.size = {state::number_in(directory / "size") * model::kSectorSize};
     const auto device = std::ranges::find(host_.devices, number, &state::HostDevice::number);
     disk.kind = device == host_.devices.end() ? Disk::Kind::kInaccessible : Disk::Kind::kOfHost;
     if (first_line(directory / "dm/uuid").starts_with("LVM-"))
@@ -198,10 +193,10 @@ class StateReader {
   }
 
   Status read_use(Disk& disk, const state::HostDevice& device) {
-    for (const auto& entry : entries_in(device.directory))
+    for (const auto& entry : state::entries_of(device.directory))
       if (cli::exists(entry / "partition"))
         disk.users.push_back("the partition " + entry.filename().string());
-    for (const auto& holder : entries_in(device.directory / "holders")) {
+    for (const auto& holder : state::entries_of(device.directory / "holders")) {
       const std::string name = first_line(holder / "dm/name");
       disk.users.push_back("the holder " + (name.empty() ? holder.filename().string() : name));
       std::string id = first_line(holder / "md/uuid");
@@ -239,7 +234,7 @@ class StateReader {
         return member.state == model::ArrayMember::State::kFailed &&
                member.paths.front() == names.paths.front();
       };
-      const bool is_free = entries_in(device.directory / "holders").empty();
+      const bool is_free = state::entries_of(device.directory / "holders").empty();
       const bool is_named = std::ranges::count(nodes_, device.node) != 0;
       if (!std::ranges::any_of(array.members, is_this) &&
           !(is_free && (names.is_array_member || is_named)))
@@ -333,7 +328,7 @@ Result<GroupState> read_state(const Query& query) {
 
 std::vector<RecordedPv> read_recorded_pvs(const std::string& volume_group) {
   std::vector<RecordedPv> pvs;
-  for (const std::filesystem::path& file : entries_in(disk_records(volume_group))) {
+  for (const std::filesystem::path& file : state::entries_of(disk_records(volume_group))) {
     const std::vector<std::string> lines = split(read_text(file));
     if (lines.empty() || file.filename().string().starts_with('.')) continue;
     pvs.push_back({volume_group, file.filename(), lines.front(), {lines.begin() + 1, lines.end()}});

@@ -30,20 +30,6 @@ using SysfsPath = std::filesystem::path;
 
 constexpr std::uint64_t kSuperblockBytes = 4096;
 
-std::uint64_t number_in(const SysfsPath& file) {
-  return parse_number<std::uint64_t>(first_line(file)).value_or(0);
-}
-
-std::vector<SysfsPath> sorted_entries(const SysfsPath& directory) {
-  std::vector<SysfsPath> entries;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry{directory, error}, end; !error && entry != end;
-       entry.increment(error))
-    entries.push_back(entry->path());
-  std::ranges::sort(entries);
-  return entries;
-}
-
 // Returns the directory of the whole disk, also for a partition.
 SysfsPath whole_disk(const SysfsPath& directory) {
   std::error_code ignored;
@@ -143,7 +129,7 @@ Array read_array(const SysfsPath& disk) {
   // The kernel does not know the UUID of an array whose metadata mdadm manages.
   if (array.id.find_first_not_of('0') == std::string::npos) array.id = disk.filename();
   const UniqueFd lock = is_recorded ? lock_record(array.id) : UniqueFd{};
-  for (const SysfsPath& entry : sorted_entries(md))
+  for (const SysfsPath& entry : entries_of(md))
     if (entry.filename().string().starts_with("dev-") && first_line(entry / "slot") != "journal")
       array.members.push_back(read_member(entry, array.metadata));
   if (!is_recorded) return array;
@@ -162,7 +148,7 @@ void add_arrays(const SysfsPath& directory, std::vector<Array>& arrays) {
   if (disk.empty()) return;
   // Only a running array with redundancy has this file.
   if (!first_line(disk / "md/degraded").empty()) arrays.push_back(read_array(disk));
-  for (const SysfsPath& lower : sorted_entries(disk / "slaves")) add_arrays(lower, arrays);
+  for (const SysfsPath& lower : entries_of(disk / "slaves")) add_arrays(lower, arrays);
 }
 
 }  // namespace
@@ -216,7 +202,7 @@ std::set<std::string> drives_below(const SysfsPath& directory) {
   const SysfsPath disk = whole_disk(directory);
   if (disk.empty()) return {};
   std::set<std::string> drives;
-  for (const SysfsPath& lower : sorted_entries(disk / "slaves")) drives.merge(drives_below(lower));
+  for (const SysfsPath& lower : entries_of(disk / "slaves")) drives.merge(drives_below(lower));
   if (drives.empty()) drives.insert(disk.filename());
   return drives;
 }

@@ -19,6 +19,7 @@
 
 #include "lib/base/disks.hpp"
 #include "lib/base/files.hpp"
+#include "lib/base/parse_number.hpp"
 #include "lib/base/split.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/model/device_filter.hpp"
@@ -35,15 +36,6 @@ constexpr std::size_t kIdLength = 32;
 
 bool has_entry(const fs::path& directory, const char* name) {
   return ::access((directory / name).c_str(), F_OK) == 0;
-}
-
-std::vector<fs::path> entries_of(const fs::path& directory) {
-  std::vector<fs::path> entries;
-  std::error_code error;
-  for (fs::directory_iterator entry{directory, error}; !error && entry != fs::directory_iterator{};
-       entry.increment(error))
-    entries.push_back(entry->path());
-  return entries;
 }
 
 std::string number_text(dev_t number) { return fmt::format("{}:{}", major(number), minor(number)); }
@@ -235,6 +227,20 @@ void DeviceStack::add_volumes(const std::string& printed) {
 
 bool is_kubelet_loop_device(const fs::path& directory) {
   return first_line(directory / "loop/backing_file").contains("/kubernetes.io/csi/volumeDevices/");
+}
+
+std::vector<fs::path> entries_of(const fs::path& directory) {
+  std::vector<fs::path> entries;
+  std::error_code error;
+  for (fs::directory_iterator entry{directory, error}, end; !error && entry != end;
+       entry.increment(error))
+    entries.push_back(entry->path());
+  std::ranges::sort(entries);
+  return entries;
+}
+
+std::uint64_t number_in(const fs::path& file) {
+  return parse_number<std::uint64_t>(first_line(file)).value_or(0);
 }
 
 dev_t device_number_of(const std::string& node) {

@@ -82,6 +82,11 @@ class DeviceStack {
 // True for a loop device that kubelet has attached to a raw block volume.
 [[nodiscard]] bool is_kubelet_loop_device(const std::filesystem::path& directory);
 
+// These two read sysfs, from which a device can disappear at any time. They return the sorted
+// entries that could be read, and 0 for a file without a number.
+[[nodiscard]] std::vector<std::filesystem::path> entries_of(const std::filesystem::path& directory);
+[[nodiscard]] std::uint64_t number_in(const std::filesystem::path& file);
+
 // Returns the device number of `node`, or 0 if it is not a block device.
 [[nodiscard]] dev_t device_number_of(const std::string& node);
 // Returns the sysfs directory of a block device.

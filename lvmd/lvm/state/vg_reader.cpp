@@ -9,7 +9,6 @@
 #include "lib/base/fault_record.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/log.hpp"
-#include "lib/base/parse_number.hpp"
 #include "lvmd/lvm/metadata/group_parser.hpp"
 #include "lvmd/lvm/report/report_reader.hpp"
 #include "lvmd/lvm/state/active_volumes.hpp"
@@ -134,11 +133,7 @@ void add_host_state(model::VolumeGroup& group, const model::VgAccess& access) {
     if (pv.missing) continue;
     pv.arrays = read_arrays(pv.device);
     pv.array_finding = examine(pv.arrays);
-    const dev_t disk = device_number_of(pv.device);
-    const auto sectors =
-        parse_number<std::uint64_t>(
-            first_line(fmt::format("/sys/dev/block/{}:{}/size", major(disk), minor(disk))))
-            .value_or(0);
+    const std::uint64_t sectors = number_in(directory_of(device_number_of(pv.device)) / "size");
     // A disk that leaves has the size 0. The label of a PV precedes its extents.
     pv.has_shrunk =
         sectors != 0 && sectors * model::kSectorSize <= to_bytes(pv.size, group.extent_size).value;
