@@ -63,7 +63,7 @@ void add_disk_commands(CLI::App& disk, AdminOptions& options) {
   for (CLI::App* const app : {&remove, &replace})
     app->add_flag(
         "--force", options.disk.force,
-        "accept the loss of the mirror, of the host's LVs on a dead disk, or of the erasure");
+        "accept the loss of the mirror, of a stopped array, of the host's LVs, or of the erasure");
   add("reattach", "use a disk again that was missing, has failed or is being removed",
       kReattachDisk);
   add("choose", "continue with the data of this disk, if the disks of a mirror differ",

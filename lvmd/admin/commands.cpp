@@ -56,7 +56,8 @@ class Commands {
                      groups.explain(find_disk(groups.states, records, options.disk)));
     Job job{query(disk.volume_group),
             [=](const GroupState& state) { return plan_disk(state, command, disk, options); }};
-    job.query.with_layout = !disk.member || command == cli::AdminCommand::kResizeDisk;
+    job.query.with_layout = !disk.member || command == cli::AdminCommand::kResizeDisk ||
+                            command == cli::AdminCommand::kChooseDisk;
     job.query.with_users = [command](const model::LogicalVolume& lv) {
       return is_lost(lv) || command == cli::AdminCommand::kChooseDisk;
     };

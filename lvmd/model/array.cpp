@@ -131,7 +131,7 @@ class ArrayExamination {
     if (!is_complete && rebuilding.empty() && findings_.size() == before)
       add(ArrayHealth::kDegraded,
           "array {} is degraded, so the failure of disk {} may destroy the data: run `lvmctl setup "
-          "--mirror --disk NEW_DISK`",
+          "--mirror --disk NEW_DISK`, or repeat such a command if it was interrupted",
           array.device, labels_of(array, MemberState::kInSync));
   }
 
@@ -190,15 +190,18 @@ const ArrayMember* Array::find(const std::string& member_id) const {
 void apply_record(Array& array, std::span<const ArrayMember> recorded) {
   const std::size_t in_sync = array.count(MemberState::kInSync);
   const std::uint64_t shared_sectors = in_sync > 1 ? sum_of(lost_sectors(array)) : 0;
-  bool has_current_member = false;
+  // What the record says about the members that are in sync now.
+  std::set<MemberState> former_states;
   for (ArrayMember& member : array.members) {
     const ArrayMember* const known = find_recorded(member, recorded);
-    if (member.state == MemberState::kInSync && known != nullptr &&
-        known->state == MemberState::kInSync)
-      has_current_member = true;
+    if (member.state == MemberState::kInSync)
+      former_states.insert(known != nullptr ? known->state : MemberState::kRemoved);
     complete_member(member, known, shared_sectors);
   }
-  array.is_outdated = !has_current_member &&
+  // At the end of a replacement, md drops the source of the copy at once. Beside a stale member, a
+  // new copy proves nothing, because it may be a copy of that one.
+  const bool has_only_new_copies = former_states == std::set{MemberState::kRebuilding};
+  array.is_outdated = !former_states.contains(MemberState::kInSync) && !has_only_new_copies &&
                       std::ranges::count(recorded, MemberState::kInSync, &ArrayMember::state) != 0;
   for (ArrayMember member : recorded) {
     if (array.find(member.id) != nullptr) continue;

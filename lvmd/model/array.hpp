@@ -84,7 +84,7 @@ struct Array {
   // The result of the last check.
   std::uint64_t mismatched_sectors = 0;
   std::vector<ArrayMember> members{};
-  // It runs on none of the members that were in sync last.
+  // It runs neither on a member that was in sync last, nor on a new copy of one.
   bool is_outdated = false;
 
   [[nodiscard]] std::size_t count(ArrayMember::State state) const;

@@ -178,12 +178,13 @@ Condition condition_of_damage(const VolumeGroup& group, const LogicalVolume& lv)
   if (!damage) return {};
   return unusable(
       "VolumeDamaged",
-      fmt::format("the repair of its pool has {}: restore a backup, or run `lvmctl repair --accept "
-                  "{}/{}` and check the data",
-                  *damage == kOldCommit ? "taken an old state, so the volume may lack writes and "
-                                          "may have data of other volumes"
-                                        : "lost parts of the volume, which now read as zeroes",
-                  group.name, lv.name));
+      fmt::format(
+          "{}: restore a backup, or run `lvmctl repair --accept {}/{}` and check the data",
+          *damage == kOldCommit
+              ? "its pool or disk has returned to an old state, so the volume may lack writes and "
+                "may have data of other volumes"
+              : "the repair of its pool has lost parts of the volume, which now read as zeroes",
+          group.name, lv.name));
 }
 
 std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv) {

@@ -91,8 +91,9 @@ inline constexpr std::string_view kAcceptedKey = "accepted";
 // Returns FailedPrecondition if a move has sealed the volume. `field` names it in the request.
 [[nodiscard]] Status check_not_sealed(std::string_view field, const LogicalVolume& lv);
 
-// The key of the mutable tag of a thin volume that has lost data in the repair of its pool, until a
-// person accepts that [P-DISK-11]. The value says whether its state may also be an old one.
+// The key of the mutable tag of a volume that has lost data in the repair of its pool or in the
+// choice of a stale disk, until a person accepts that [P-DISK-11, P-DISK-13]. The value says
+// whether its state may also be an old one.
 inline constexpr std::string_view kDamagedKey = "damaged";
 inline constexpr std::string_view kLostMappings = "mappings";
 inline constexpr std::string_view kOldCommit = "commit";

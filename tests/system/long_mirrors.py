@@ -150,6 +150,52 @@ def test_the_disks_of_a_split_mirror_appear_in_either_order(first: int) -> None:
         assert read(host) == "zero"
 
 
+def test_a_stale_disk_beside_another_pv_exposes_no_data() -> None:
+    """It has the data of two removed volumes, and a new one has the extents of the first. Before
+    that, a stopped array is not given up. [P-DISK-6, P-DISK-13]"""
+    with disk_host(4, "--mirror --pool-size 0") as host:
+        second = host.shell(f"echo /dev/$(ls /sys/block/$(basename $(realpath {DISKS[2]}))/holders)")
+        host.shell(f"lvcreate -qy -an -Zn -n first -l 100%PVS vg $(pvs --noheadings -o pv_name | grep -v {second})")
+        for name in ("a", "b"):
+            host.ctl(f"create {name} 8Mi")
+            host.shell(f"yes secret | dd of=/dev/vg/{name} bs=1M count=8 iflag=fullblock oflag=direct")
+        host.until("lvmctl status && ! grep resync /proc/mdstat")
+        host.pull(DISKS[3])
+        for name in ("a", "b"):
+            host.ctl(f"remove --yes {name}")
+        host.until("test $(lvs --noheadings vg | wc -l) = 1")
+        host.ctl("create new 8Mi")
+        host.await_status("data3) is missing")
+        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && udevadm settle && mdadm --stop {second}")
+        host.refuses(f"disk replace {second} {DISKS[4]} --yes", FAILED, "may still be on")
+        host.pull(DISKS[2])
+        host.attach(DISKS[3])
+        host.until("udevadm settle; mdadm --incremental --run --scan; lvchange -ay vg/new")
+        host.shell("systemctl start lvmd")
+        host.await_status("lvmctl disk choose")
+        assert "DATA OF OTHER VOLUMES" in host.change(f"disk choose {DISKS[3]}")
+        host.until("lvmctl mount new --format ext4 2>&1 | grep 'data of other volumes'")
+        host.until("lvmctl create later 8Mi")
+        host.shell("! grep secret /dev/vg/later")
+
+
+def test_a_replacement_interrupts_a_scrub_and_outlives_both_old_disks() -> None:
+    """[P-COND-8, P-DISK-12]"""
+    with disk_host(2, _MIRROR) as host:
+        checksum = host.fill("data")
+        host.until("! grep resync /proc/mdstat")
+        host.shell("sysctl dev.raid.speed_limit_max=1000; lvmctl scrub --yes &>/root/scrub &")
+        host.until("grep -E 'check = +[1-9]' /proc/mdstat")
+        host.shell(f"(lvmctl disk replace {DISKS[0]} {DISKS[2]} --yes; echo ended) &>/root/replaced &")
+        host.until("grep recovery /proc/mdstat")
+        host.pull(DISKS[1])
+        host.shell("sysctl dev.raid.speed_limit_max=200000")
+        host.until("grep ended /root/replaced && grep -E 'interrupted|degraded' /root/scrub")
+        assert "disk choose" not in host.await_status("is degraded")
+        host.ctl("unmount data")
+        assert host.checksum("data") == checksum
+
+
 def test_a_disk_returns_and_another_fails_in_silence() -> None:
     """Nothing but lvmd's probe reads the second one. [P-COND-7, P-DISK-13]"""
     with mapped_mirror() as (host, (one, two)):

@@ -142,6 +142,9 @@ std::optional<double> progress_of(const model::Array& array) {
 }
 
 Status wait_for_array(const model::Array& array) {
+  // A check can take hours, and md copies nothing meanwhile.
+  if (array.action == model::Array::Action::kCheck)
+    RETURN_IF_ERROR(set_attribute(array, "sync_action", "idle"));
   RETURN_IF_ERROR(wait_until_idle(array, "copying"));
   return {};
 }

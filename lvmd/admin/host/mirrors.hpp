@@ -12,6 +12,7 @@ namespace lvmd::admin {
 // Returns the share of md's current work that is done, from 0 to 1.
 [[nodiscard]] std::optional<double> progress_of(const model::Array& array);
 
+// Interrupts a running check.
 [[nodiscard]] Status wait_for_array(const model::Array& array);
 [[nodiscard]] Status scrub_array(const model::Array& array, bool repairs);
 [[nodiscard]] Status scrub_legs(const GroupState& state, const action::ScrubLegs& scrub);

@@ -99,6 +99,7 @@ class StateReader {
     for (const std::string& path : query_.disks) RETURN_IF_ERROR(add_disk(path));
     for (model::PhysicalVolume& pv : state_.group.physical_volumes)
       for (model::Array& array : pv.arrays) add_former_members(array);
+    for (const RecordedPv& pv : read_recorded_pvs(state_.name)) add_stopped_array(pv);
     const auto settings = model::only_devices(nodes_, model::Hints::kAsConfigured);
     if (!settings) return fail(Code::kInternal, "cannot build an LVM filter from the device names");
     state_.settings = *settings;
@@ -237,7 +238,7 @@ class StateReader {
       const bool is_free = state::entries_of(device.directory / "holders").empty();
       const bool is_named = std::ranges::count(nodes_, device.node) != 0;
       if (!std::ranges::any_of(array.members, is_this) &&
-          !(is_free && (names.is_array_member || is_named)))
+          !(is_free && (!names.array_id.empty() || is_named)))
         continue;
       const auto superblock = state::read_superblock(device.node, array.metadata);
       if (!superblock || superblock->member_id.empty() || superblock->array_id != array.id)
@@ -258,6 +259,22 @@ class StateReader {
           .may_have_own_writes = superblock->ran_degraded || cli::exists(divergence_marker(id)),
           .has_copy = superblock->has_copy,
           .is_being_erased = cli::exists(erasure_marker(id))};
+    }
+  }
+
+  // The record of a PV has udev's link with the UUID of its array.
+  void add_stopped_array(const RecordedPv& record) {
+    constexpr std::string_view kLink = "/dev/disk/by-id/md-uuid-";
+    const model::PhysicalVolume* const pv = state_.find_pv(record.id);
+    if (pv == nullptr || !pv->paths.empty()) return;
+    for (std::string path : record.paths) {
+      if (!path.starts_with(kLink)) continue;
+      std::erase(path, ':');
+      std::vector<std::string>& members = state_.stopped_arrays[record.id];
+      for (const state::HostDevice& device : host_.devices)
+        if (const std::string id = state::identify_disk(device.node).array_id;
+            !id.empty() && path.contains(id))
+          members.push_back(device.node);
     }
   }
 

@@ -6,6 +6,8 @@
 
 #include "lvmd/model/condition.hpp"
 #include "lvmd/model/erasure.hpp"
+#include "lvmd/model/membership.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::admin {
 namespace {
@@ -129,6 +131,37 @@ Status check_dispensable(const Member& old, bool force) {
               array.device, old.known->label(), old.known->name());
 }
 
+// A stale disk returns only its own PV to an old state. The other PVs have the current metadata, so
+// extents and chunks may have passed to other volumes since, or have been freed. The first
+// action of `step` must record the choice.
+void distrust_volumes(const GroupState& state, const Array& array, Step& step) {
+  const auto& pvs = state.group.physical_volumes;
+  const auto is_on_array = [&](std::size_t index) {
+    return std::ranges::count(pvs.at(index).arrays, array.id, &Array::id) != 0;
+  };
+  std::vector<Action> erasures;
+  for (std::size_t index = 0; index < pvs.size(); ++index)
+    if (is_on_array(index)) erasures.emplace_back(action::RequestErasure{pvs[index].id});
+  if (erasures.size() == pvs.size()) return;
+  // Before the record, lvmd could erase the wrong side.
+  step.actions.insert(step.actions.begin() + 1, erasures.begin(), erasures.end());
+  std::vector<std::string> paths;
+  for (const model::LogicalVolume& lv : state.group.logical_volumes)
+    if (lv.is_visible() && model::is_managed(lv) && !model::erasure_of(lv) &&
+        std::ranges::any_of(lv.disks, is_on_array))
+      paths.push_back(state.path_of(lv.name));
+  if (!paths.empty()) {
+    action::Lvm mark{
+        {"lvchange", "--addtag", model::private_tag(model::kDamagedKey, model::kOldCommit)}};
+    mark.command.insert(mark.command.end(), paths.begin(), paths.end());
+    step.actions.insert(step.actions.begin(), mark);
+  }
+  step.description += fmt::format(
+      ". The other disks of the group keep their newer state, so the {} volumes on this array can "
+      "READ THE DATA OF OTHER VOLUMES, and count as damaged",
+      paths.size());
+}
+
 }  // namespace
 
 Status check_separate_drives(const Array& array, const Disk& disk, const std::string& path,
@@ -249,11 +282,13 @@ Result<Steps> plan_choice(const GroupState& state, const MemberId& id) {
   const std::string choice =
       "Continue with the data of disk {}, without the writes that only the "
       "other disk has. That disk stays unchanged until you reattach it";
-  if (member.is(MemberState::kInSync))
-    return array.is_outdated ? Steps{{"choose " + id.member,
-                                      fmt::format(fmt::runtime(choice), member.known->label()),
-                                      {record}}}
-                             : Steps{};
+  if (member.is(MemberState::kInSync)) {
+    if (!array.is_outdated) return Steps{};
+    Step step{
+        "choose " + id.member, fmt::format(fmt::runtime(choice), member.known->label()), {record}};
+    distrust_volumes(state, array, step);
+    return Steps{step};
+  }
   if (member.former == nullptr || !member.former->has_copy || member.former->is_being_erased ||
       member.is_in_array() || !array.is_mirror)
     return fail(
@@ -266,15 +301,18 @@ Result<Steps> plan_choice(const GroupState& state, const MemberId& id) {
   RETURN_IF_ERROR(check_closed(state, volumes));
   // The record comes first, so that lvmd leaves the group alone until the array has that disk.
   const std::string& node = member.former->node;
-  return Steps{
-      {"switch " + id.member,
-       fmt::format(fmt::runtime(choice), node),
-       {record, action::Lvm{{"vgchange", "--activate=n", state.name}},
-        action::Run{{"udevadm", "settle"}, /*may_fail=*/true},
-        action::Run{{"mdadm", "--stop", array.device}},
-        action::Run{{"mdadm", "--assemble", array.device, "--run", "--uuid=" + array.id, node}},
-        action::Run{{"udevadm", "settle"}, /*may_fail=*/true},
-        action::Lvm{{"vgchange", "--activate=y", state.name}}}}};
+  Step step{
+      "switch " + id.member,
+      fmt::format(fmt::runtime(choice), node),
+      {record, action::Lvm{{"vgchange", "--activate=n", state.name}},
+       action::Run{{"udevadm", "settle"}, /*may_fail=*/true},
+       action::Run{{"mdadm", "--stop", array.device}},
+       action::Run{{"mdadm", "--assemble", array.device, "--run", "--uuid=" + array.id, node}},
+       action::Run{{"udevadm", "settle"}, /*may_fail=*/true},
+       action::Lvm{{"vgchange", "--activate=y", state.name}}}};
+  const bool is_current = array.is_outdated && member.is(MemberState::kMissing);
+  if (!is_current) distrust_volumes(state, array, step);
+  return Steps{step};
 }
 
 Result<Steps> plan_scrub(const GroupState& state, const cli::ScrubOptions& options) {

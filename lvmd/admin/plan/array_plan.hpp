@@ -39,7 +39,7 @@ struct MemberId {
 [[nodiscard]] Result<Steps> plan_member_removal(const GroupState& state, const MemberId& id,
                                                 const cli::DiskOptions& options);
 [[nodiscard]] Result<Steps> plan_member_return(const GroupState& state, const MemberId& id);
-// `state` must have the users of all volumes.
+// `state` must have the segments, and the users of all volumes.
 [[nodiscard]] Result<Steps> plan_choice(const GroupState& state, const MemberId& id);
 
 // Returns no steps if the group has no mirror, and FailedPrecondition if one is not complete.

@@ -149,6 +149,7 @@ class PvRemoval {
   Result<Steps> plan(const std::string& pv_id) && {
     RETURN_IF_ERROR(model::check_current(state_.group));
     const PhysicalVolume* const old = state_.find_pv(pv_id);
+    if (old != nullptr && old->missing) RETURN_IF_ERROR(check_arrays_are_gone());
     if (!state_.exists) {
       RETURN_IF_ERROR(plan_lost_group());
     } else if (old != nullptr) {
@@ -170,6 +171,22 @@ class PvRemoval {
     if (path.empty() || state_.contains(state_.disks.at(path))) return {};
     ASSIGN_OR_RETURN(const Disk* const disk, find_empty_disk(state_, path));
     plan_.add_pv(state_, disk->node, path, disk->node, disk->size);
+    if (!state_.stopped_arrays.empty() && disk->arrays.empty())
+      plan_.steps.back().description +=
+          ". Unlike the lost array, it has NO MIRROR until you add one with `lvmctl setup "
+          "--mirror`";
+    return {};
+  }
+
+  // LVM also calls a PV missing if md has not started its array.
+  [[nodiscard]] Status check_arrays_are_gone() const {
+    for (const auto& [pv, members] : state_.stopped_arrays)
+      if (!members.empty() && !options_.force)
+        return fail(
+            Code::kFailedPrecondition,
+            "the md array of disk {} does not work, but its data may still be on {}: reboot "
+            "the host, so that md starts it. To give that data up, pass --force",
+            short_id(pv), fmt::join(members, " and "));
     return {};
   }
 

@@ -138,8 +138,8 @@ Status check_closed(const GroupState& state,
           fmt::format("{} ({})", model::claim_of(lv->tags).value_or(lv->name), users->second));
   if (open.empty()) return {};
   return fail(Code::kFailedPrecondition,
-              "these volumes are in use: {}. Stop their pods, or run `lvmctl unmount VOLUME`, and "
-              "repeat this command",
+              "these volumes are in use: {}. Stop their pods, or run `lvmctl unmount VOLUME` or "
+              "umount, and repeat this command",
               fmt::join(open, "; "));
 }
 

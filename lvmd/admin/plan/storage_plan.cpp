@@ -92,13 +92,20 @@ class MirrorPlanner {
     for (const model::Array* const array : state_.arrays())
       if (array->lacks_disk()) incomplete_.push_back(*array);
     for (const model::Array& array : disks_.arrays) add_array(array);
+    const bool needs_no_disk = incomplete_.size() == plain.size();
     if (disks_.empty.size() + incomplete_.size() != plain.size())
       RETURN_IF_ERROR(complete_arrays());
-    if (!plain.empty() && disks_.empty.size() + incomplete_.size() != plain.size())
+    if (!plain.empty() && disks_.empty.size() + incomplete_.size() != plain.size()) {
+      if (needs_no_disk)
+        return fail(Code::kInvalidArgument,
+                    "the mirror of volume group {} is unfinished, and needs no further disk: "
+                    "continue with `lvmctl setup --mirror`, without --disk",
+                    state_.name);
       return fail(Code::kInvalidArgument,
                   "the mirror of volume group {} needs one new disk for each of its {}: pass that "
                   "many with --disk",
                   state_.name, plain.size());
+    }
     for (const model::PhysicalVolume* const pv : plain) RETURN_IF_ERROR(convert(*pv));
     RETURN_IF_ERROR(create_pairs());
     for (const model::Array* const array : state_.arrays())
@@ -174,7 +181,9 @@ class MirrorPlanner {
     for (const model::Array& array : std::exchange(incomplete_, {})) {
       if (disks_.empty.empty())
         return fail(Code::kFailedPrecondition,
-                    "array {} lacks a disk: pass an empty one with --disk", array.device);
+                    "array {} lacks a disk: pass an empty one with --disk, such as the one that an "
+                    "interrupted setup has emptied",
+                    array.device);
       const auto [path, disk] = disks_.empty.back();
       disks_.empty.pop_back();
       RETURN_IF_ERROR(check_new_member(array, *disk, path, nullptr));

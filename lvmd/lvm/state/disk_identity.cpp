@@ -20,8 +20,10 @@ DiskIdentity identify_disk(const std::string& path) {
       read_text("/run/udev/data/b" + directory_of(device_number_of(path)).filename().string());
   DiskIdentity disk{.serial = setting_in(data, "E:ID_SERIAL_SHORT"),
                     .paths = {error || path.starts_with("/dev/mapper/") ? path : node},
-                    .is_pv = setting_in(data, "E:ID_FS_TYPE") == "LVM2_member",
-                    .is_array_member = setting_in(data, "E:ID_FS_TYPE") == "linux_raid_member"};
+                    .is_pv = setting_in(data, "E:ID_FS_TYPE") == "LVM2_member"};
+  if (setting_in(data, "E:ID_FS_TYPE") == "linux_raid_member")
+    disk.array_id = setting_in(data, "E:ID_FS_UUID");
+  std::erase(disk.array_id, '-');
   if (disk.serial.empty()) disk.serial = setting_in(data, "E:ID_SERIAL");
   for (const std::string& line : split(data))
     if (line.starts_with("S:")) disk.paths.push_back("/dev/" + line.substr(2));

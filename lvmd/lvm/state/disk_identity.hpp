@@ -18,8 +18,8 @@ struct DiskIdentity {
   std::vector<std::string> paths;
   // udev has found the label of a PV.
   bool is_pv = false;
-  // udev has found the superblock of an md array.
-  bool is_array_member = false;
+  // The UUID, without dashes, of the md array whose superblock udev has found.
+  std::string array_id{};
 };
 
 // Reads udev's database, and not the disk.

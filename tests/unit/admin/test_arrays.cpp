@@ -118,10 +118,16 @@ TEST_CASE("an array is outdated unless it has a member that was in sync last [P-
             return each.state == kInSync && before.find(each.id) != nullptr &&
                    before.find(each.id)->state == kInSync;
           });
+      const bool are_copies =
+          std::ranges::all_of(now.members, [&before](const model::ArrayMember& each) {
+            return each.state != kInSync ||
+                   (before.find(each.id) != nullptr && before.find(each.id)->state == kRebuilding);
+          });
       CAPTURE(first, second);
-      REQUIRE(after({before.members, now.members}).is_outdated == !shares);
+      const bool is_stale = !shares && !are_copies;
+      REQUIRE(after({before.members, now.members}).is_outdated == is_stale);
       // A start with a stale member does not change the record.
-      if (!shares) REQUIRE_FALSE(after({before.members, now.members, before.members}).is_outdated);
+      if (is_stale) REQUIRE_FALSE(after({before.members, now.members, before.members}).is_outdated);
     }
   TestHost host;
   host.mirror(after({{member("a"), member("b")}, {member("a")}, {member("b")}}));
@@ -131,6 +137,14 @@ TEST_CASE("an array is outdated unless it has a member that was in sync last [P-
   CHECK(is_refused(replace_a(host), "disk choose"));
   CHECK(is_refused(plan_member_return(host, {"array", "a"}), "disk choose"));
   CHECK(is_refused(plan_scrub(host, {}), "disk choose"));
+}
+
+TEST_CASE("a copy that outlives its source is current, unless that was stale [P-COND-8]",
+          "[admin]") {
+  const std::vector copying{member("a"), member("b", kFailed), member("c", kRebuilding)};
+  CHECK_FALSE(
+      after({copying, {member("a", kFailed), member("b", kFailed), member("c")}}).is_outdated);
+  CHECK(after({copying, {member("b"), member("c")}}).is_outdated);
 }
 
 TEST_CASE("a failed member keeps its id, and one that has left keeps its names [P-COND-7]",
@@ -261,6 +275,7 @@ TEST_CASE("the choice of a side overwrites neither [P-DISK-13]", "[admin]") {
   host.mirror(after({{member("a")}, {member("b")}})).lv("data", "md0");
   const auto choose = [&host](const char* id) { return plan_choice(host, {"array", id}); };
   CHECK(outcome(choose("b")) == "choose b");
+  CHECK(commands(choose("b").value()).empty());
   CHECK(is_refused(choose("a"), "not attached"));
   host.former_members["a"] = {.node = "/dev/a"};
   CHECK(commands(choose("a").value()).contains("--assemble /dev/md0 --run --uuid=array /dev/a\n"));
@@ -271,6 +286,24 @@ TEST_CASE("the choice of a side overwrites neither [P-DISK-13]", "[admin]") {
   CHECK(is_refused(choose("a"), "no complete copy"));
   host.former_members["a"] = {.node = "/dev/a", .has_copy = false};
   CHECK(is_refused(choose("a"), "no complete copy"));
+}
+
+TEST_CASE("a stale disk beside other PVs damages the volumes of its array [P-DISK-13]", "[admin]") {
+  const auto choose = [](const model::Array& running, const char* id) {
+    TestHost host;
+    host.pv("c").mirror(running).lv("data", "md0");
+    host.lv("other", "c");
+    if (running.find(id)->state != kInSync) host.former_members[id] = {.node = "/dev/x"};
+    return plan_choice(host, {"array", id}).value();
+  };
+  const model::Array outdated = after({{member("a")}, {member("b")}});
+  const model::Array degraded = after({{member("a"), member("b")}, {member("a")}});
+  for (const Steps& steps : {choose(outdated, "b"), choose(degraded, "b")}) {
+    CHECK(commands(steps).starts_with("lvchange --addtag lvmd.v1:damaged=commit vg/data\n"));
+    CHECK(steps[0].description.contains("READ THE DATA OF OTHER VOLUMES"));
+    CHECK(std::get<action::RequestErasure>(steps[0].actions.at(2)).pv == "md0");
+  }
+  CHECK_FALSE(commands(choose(outdated, "a")).contains("damaged"));
 }
 
 TEST_CASE("a scrub needs complete mirrors [P-DISK-8]", "[admin]") {

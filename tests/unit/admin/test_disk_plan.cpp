@@ -51,6 +51,22 @@ TEST_CASE("a step runs only if it is the next one, and was confirmed [P-DISK-14]
   CHECK(at_erasure({}) == "refused");
 }
 
+TEST_CASE("an array whose disks are attached is not given up [P-DISK-6]", "[admin]") {
+  for (const bool is_only_pv : {false, true}) {
+    TestHost host;
+    if (!is_only_pv) host.pv("b");
+    host.pv("md0").lv("data", "md0");
+    host.pull("md0").exists = !is_only_pv;
+    host.stopped_arrays["md0"] = {"/dev/a"};
+    CHECK(is_refused(remove_pv(host, "md0", "/dev/c"), "may still be on /dev/a"));
+    CHECK(remove_pv(host, "md0", "/dev/c", /*force=*/true));
+    host.stopped_arrays["md0"].clear();
+    CHECK(std::ranges::any_of(remove_pv(host, "md0", "/dev/c").value(), [](const Step& step) {
+      return step.description.contains("NO MIRROR");
+    }));
+  }
+}
+
 TEST_CASE("a name leads to an attached disk before a missing or a removed one [P-DISK-2]",
           "[admin]") {
   TestHost host;

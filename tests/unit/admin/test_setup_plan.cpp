@@ -122,6 +122,8 @@ TEST_CASE("an existing group gets its mirror through a degraded array [P-DISK-1]
     CHECK(outcome(set_up(with_new_array(created, array({member("b")})), "ba", true)) ==
           "extend-group /dev/b, " + rest);
     CHECK(outcome(set_up(host.mirror(array({member("b")})), "ba", true)) == rest);
+    CHECK(outcome(set_up(host, "a", true)) == rest);
+    CHECK(is_refused(set_up(host, "ca", true), "without --disk"));
     CHECK(outcome(set_up(TestHost{}.mirror(array({member("b")})), "ba", true)) ==
           "add-member /dev/a, wait");
     CHECK(is_refused(set_up(TestHost{}.mirror(array({member("b")})), "b", true), "lacks a disk"));
