@@ -44,8 +44,8 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         help="run only cases whose name contains EXPR, or that match it: pytest's "
                         "expressions, such as 'transfer and not kill'")
     parser.add_argument("--host", choices=hosts.HOSTS,
-                        help="the distribution in the VM; default: this machine's. Without --suite, "
-                        "runs only the suite system")
+                        help="the distribution in the VM; default: this machine's. Without --suite "
+                        "or files, runs only the suite system")
     parser.add_argument("--all", action="store_true",
                         help="run every suite, or those of --suite, except the files that the record "
                         "has as passed; so the same command resumes after an interruption")
@@ -68,7 +68,8 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         raise DevError("--this-commit needs --all")
     if arguments.host:
         select_host(arguments.host)
-        arguments.suite = arguments.suite or ["system"]
+        if not arguments.files:
+            arguments.suite = arguments.suite or ["system"]
     everything = (arguments.all or arguments.list or arguments.report or arguments.files
                   ) and not arguments.suite
     suites = named([suite.name for suite in ALL] if everything else arguments.suite)
