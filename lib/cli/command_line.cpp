@@ -66,8 +66,9 @@ void add_disk_commands(CLI::App& disk, AdminOptions& options) {
         "accept the loss of the mirror, of a stopped array, of the host's LVs, or of the erasure");
   add("reattach", "use a disk again that was missing, has failed or is being removed",
       kReattachDisk);
-  add("choose", "continue with the data of this disk, if the disks of a mirror differ",
-      kChooseDisk);
+  add("choose", "continue with the data of this disk, if the disks of a mirror differ", kChooseDisk)
+      .add_flag("--force", options.disk.force,
+                "accept the damage that a stale disk causes in a group with other PVs");
 }
 
 void add_repair_options(CLI::App& app, RepairOptions& repair) {

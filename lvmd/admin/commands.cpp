@@ -166,7 +166,7 @@ class Commands {
                          : plan_pv_removal(state, disk.pv, options);
     if (command == kReattachDisk)
       return disk.member ? plan_member_return(state, *disk.member) : plan_pv_return(state, disk.pv);
-    if (disk.member) return plan_choice(state, *disk.member);
+    if (disk.member) return plan_choice(state, *disk.member, options.force);
     return fail(Code::kInvalidArgument, "{} is not a disk of an md array: see `lvmctl disk list`",
                 options.disk);
   }
@@ -200,7 +200,7 @@ class Commands {
       if (const auto claim = model::claim_of(lv.tags);
           lv.pool == pool.name && model::find_value(lv.tags, model::kDamagedKey))
         damaged += fmt::format("\n  {}{}{}: {}", lv.name, claim ? " of the claim " : "",
-                               claim.value_or(""), condition_of(state.group, lv).message);
+                               claim.value_or(""), condition_of_damage(state.group, lv).message);
     if (damaged.empty()) return {};
     return fail(Code::kFailedPrecondition,
                 "the pool works, but these of its volumes are damaged:{}", damaged);

@@ -173,20 +173,6 @@ Condition condition_of_arrays(const VolumeGroup& group, const LogicalVolume& lv)
   return condition_of_finding(worst);
 }
 
-Condition condition_of_damage(const VolumeGroup& group, const LogicalVolume& lv) {
-  const auto damage = find_value(lv.tags, kDamagedKey);
-  if (!damage) return {};
-  return unusable(
-      "VolumeDamaged",
-      fmt::format(
-          "{}: restore a backup, or run `lvmctl repair --accept {}/{}` and check the data",
-          *damage == kOldCommit
-              ? "its pool or disk has returned to an old state, so the volume may lack writes and "
-                "may have data of other volumes"
-              : "the repair of its pool has lost parts of the volume, which now read as zeroes",
-          group.name, lv.name));
-}
-
 std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv) {
   if (const LogicalVolume* const snapshot = lost_snapshot_of(group, lv))
     return fmt::format(
@@ -194,11 +180,17 @@ std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv)
         "run `lvmctl remove --force {}/{}`",
         group.name, snapshot->name);
   if (const LogicalVolume* const pool = group.find(lv.pool);
-      pool != nullptr && !pool->pool_condition && !lv.skips_activation())
+      pool != nullptr && !pool->pool_condition && !lv.skips_activation()) {
+    // LVM activates no pool while its metadata is active on its own.
+    const LogicalVolume* const metadata = group.find(pool->name + "_tmeta");
+    if (metadata != nullptr && metadata->is_active())
+      return "its thin pool is being checked: try again in a moment. If you have interrupted a "
+             "command of lvmctl, repeat it";
     return fmt::format(
         "its thin pool is starting, or was deactivated: try again in a moment, and run `vgchange "
         "-ay {}` if that lasts",
         group.name);
+  }
   return fmt::format("the volume is not active: activate it with `lvchange -ay -K {}{}/{}`",
                      needs_partial_activation(lv) ? "--activationmode partial " : "", group.name,
                      lv.name);
@@ -304,6 +296,20 @@ Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
                     "`lvmctl disk remove {0}`, or cancel with `lvmctl disk reattach {0}`",
                     name));
   return {};
+}
+
+Condition condition_of_damage(const VolumeGroup& group, const LogicalVolume& lv) {
+  const auto damage = find_value(lv.tags, kDamagedKey);
+  if (!damage) return {};
+  return unusable(
+      "VolumeDamaged",
+      fmt::format(
+          "{}: restore a backup, or run `lvmctl repair --accept {}/{}` and check the data",
+          *damage == kOldCommit
+              ? "its pool or disk has returned to an old state, so the volume may lack writes and "
+                "may have data of other volumes"
+              : "the repair of its pool has lost parts of the volume, which now read as zeroes",
+          group.name, lv.name));
 }
 
 Condition condition_of(const VolumeGroup& group, const LogicalVolume& lv,

@@ -38,6 +38,9 @@ inline constexpr std::string_view kVolumeInactive = "VolumeInactive";
 
 [[nodiscard]] Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv);
 
+// Returns only whether the volume has lost data that nobody has accepted [P-DISK-11].
+[[nodiscard]] Condition condition_of_damage(const VolumeGroup& group, const LogicalVolume& lv);
+
 // Returns the worst problem of a thin pool or a volume, and of several the one that is nearest to
 // the disks. Without `faults`, the result describes only the block device.
 [[nodiscard]] Condition condition_of(const VolumeGroup& group, const LogicalVolume& lv,

@@ -298,6 +298,13 @@ with open("/dev/mapper/vg-growing_tmeta", "rb") as device:
 END"""
 
 
+def damage_first_leaf(host: PoolHost, name: str) -> None:
+    leaf = int(host.shell(_FIRST_LEAF % host.shell(f"lvs --noheadings -o thin_id vg/{name}")))
+    *_, disk, start = host.shell("dmsetup table vg-growing_tmeta").split()
+    host.shell("systemctl stop lvmd; udevadm settle; vgchange -an vg && "
+               f"dd if=/dev/urandom of=/dev/block/{disk} seek={int(start) + 8 * leaf} count=8 conv=fsync")
+
+
 def test_a_repair_names_the_damaged_volume_and_keeps_the_others(host: PoolHost) -> None:
     """[P-DISK-11]"""
     host.reconfigure(CLASSES.replace(", autoextend: {}", ""))
@@ -307,10 +314,7 @@ def test_a_repair_names_the_damaged_volume_and_keeps_the_others(host: PoolHost) 
                "do dd if=/dev/urandom of=/dev/vg/b bs=64K seek=$n count=1 conv=fsync; done")
     content = "md5sum /dev/vg/b; tail -c 16M /dev/vg/a | md5sum"
     before = host.shell(content)
-    leaf = int(host.shell(_FIRST_LEAF % host.shell("lvs --noheadings -o thin_id vg/a")))
-    *_, disk, start = host.shell("dmsetup table vg-growing_tmeta").split()
-    host.shell("systemctl stop lvmd; udevadm settle; vgchange -an vg && "
-               f"dd if=/dev/urandom of=/dev/block/{disk} seek={int(start) + 8 * leaf} count=8 conv=fsync")
+    damage_first_leaf(host, "a")
     errors = host.ctl("repair vg/growing --yes", FAILED).errors
     assert "--accept vg/a" in errors and "vg/b" not in errors
     assert host.shell(content) == before
@@ -319,6 +323,28 @@ def test_a_repair_names_the_damaged_volume_and_keeps_the_others(host: PoolHost) 
     host.refuses("clone a copy", UNAVAILABLE, "--accept")
     host.ctl("repair a --accept --yes")
     host.until("lvmctl status")
+
+
+def test_a_pool_with_many_snapshots_is_repaired(host: PoolHost) -> None:
+    """Without their shared leaves, the mappings do not fit into 4 MiB. [P-DISK-7]"""
+    host.reconfigure(CLASSES.replace(", autoextend: {}", ""))
+    host.shell("lvextend -q -L 1100M vg/growing; lvchange -q --zero n vg/growing")
+    host.ctl("create a 1Gi --class growing")
+    host.ctl("create b 40Mi --class growing")
+    host.shell("""python3 -c 'import os
+for name, chunks in ("a", 16384), ("b", 640):
+    fd = os.open("/dev/vg/" + name, os.O_WRONLY)
+    for chunk in range(chunks):
+        os.pwrite(fd, chunk.to_bytes(8) * 512, chunk << 16)
+    os.fsync(fd)' && for n in {1..9}; do lvcreate -q -s -kn -n s$n vg/a; done""")
+    content = "for name in a s9; do tail -c 16M /dev/vg/$name | md5sum; done"
+    before = host.shell(content)
+    damage_first_leaf(host, "b")
+    errors = host.ctl("repair vg/growing --yes", FAILED).errors
+    assert "--accept vg/b" in errors and "vg/a" not in errors
+    assert host.shell(content) == before
+    assert "repair" not in host.shell("lvs vg")
+    host.restart()
 
 
 def test_a_pool_that_is_not_active_yet_needs_no_repair(host: PoolHost) -> None:

@@ -99,13 +99,16 @@ class PoolRepair {
         RETURN_IF_ERROR(run(state_, {{"lvremove", "--yes", state_.path_of(lv.name)}}));
     std::vector numbers{facts_.transaction_id, facts_.chunk_sectors, facts_.chunks};
     numbers.insert(numbers.end(), facts_.thin_ids.begin(), facts_.thin_ids.end());
-    const Status repaired =
-        run(state_,
-            {{"lvconvert", "--yes", "--repair", path_},
-             fmt::format(
-                 R"(global{{thin_repair_executable="{}" thin_repair_options=["{}","{}","{}"]}})",
-                 cli::private_program(cli::kAdminProgram), kThinRepairCommand,
-                 examination_.damaged ? "last" : "old", fmt::join(numbers, ","))});
+    const action::Lvm convert{
+        {"lvconvert", "--yes", "--repair", path_},
+        fmt::format(R"(global{{thin_repair_executable="{}" thin_repair_options=["{}","{}","{}"]}})",
+                    cli::private_program(cli::kAdminProgram), kThinRepairCommand,
+                    examination_.damaged ? "last" : "old", fmt::join(numbers, ","))};
+    Status repaired = run(state_, convert);
+    if (repaired) return {};
+    // Only now, because a newer thin_repair needs no more space.
+    ASSIGN_OR_RETURN(const bool has_grown, extend_spare());
+    if (has_grown) repaired = run(state_, convert);
     if (repaired) return {};
     return fail(
         Code::kFailedPrecondition,
@@ -113,6 +116,24 @@ class PoolRepair {
         "pool cannot be repaired here: restore the backups of its volumes, as the guide "
         "\"Repair\" of lvmd's manual describes",
         repaired.error().message, kStateDirectory);
+  }
+
+  // Returns false if the spare is large enough.
+  [[nodiscard]] Result<bool> extend_spare() const {
+    using enum metadata::CommitChoice;
+    std::uint64_t mappings = 0;
+    RETURN_IF_ERROR(with_metadata([&](const std::string& device) -> Status {
+      const UniqueFd fd{::open(device.c_str(), O_RDONLY | O_CLOEXEC)};
+      if (!fd) return fail_errno(errno, device);
+      mappings =
+          metadata::count_mappings(fd.get(), facts_, examination_.damaged ? kOnlyLast : kAlsoOld);
+      return {};
+    }));
+    ASSIGN_OR_RETURN(const auto commands, plan_larger_spare(state_, request_.name, mappings));
+    if (commands.empty()) return false;
+    cli::note("The snapshots need more space for their mappings, so the metadata grows.");
+    for (const action::Lvm& command : commands) RETURN_IF_ERROR(run(state_, command));
+    return true;
   }
 
   const GroupState& state_;

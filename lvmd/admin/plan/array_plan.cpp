@@ -132,9 +132,10 @@ Status check_dispensable(const Member& old, bool force) {
 }
 
 // A stale disk returns only its own PV to an old state. The other PVs have the current metadata, so
-// extents and chunks may have passed to other volumes since, or have been freed. The first
-// action of `step` must record the choice.
-void distrust_volumes(const GroupState& state, const Array& array, Step& step) {
+// extents and chunks may have passed to other volumes since, or have been freed. And what a pool
+// then takes for free may have data of the current state, so there is no way back. The first action
+// of `step` must record the choice.
+Status distrust_volumes(const GroupState& state, const Array& array, bool force, Step& step) {
   const auto& pvs = state.group.physical_volumes;
   const auto is_on_array = [&](std::size_t index) {
     return std::ranges::count(pvs.at(index).arrays, array.id, &Array::id) != 0;
@@ -142,7 +143,13 @@ void distrust_volumes(const GroupState& state, const Array& array, Step& step) {
   std::vector<Action> erasures;
   for (std::size_t index = 0; index < pvs.size(); ++index)
     if (is_on_array(index)) erasures.emplace_back(action::RequestErasure{pvs[index].id});
-  if (erasures.size() == pvs.size()) return;
+  if (erasures.size() == pvs.size()) return {};
+  if (!force)
+    return fail(Code::kFailedPrecondition,
+                "the disk has an older state than the other disks of volume group {}. To use it "
+                "damages volumes for good, also if the current disk of array {} returns. Attach "
+                "and choose that disk, or pass --force if it is lost",
+                state.name, array.device);
   // Before the record, lvmd could erase the wrong side.
   step.actions.insert(step.actions.begin() + 1, erasures.begin(), erasures.end());
   std::vector<std::string> paths;
@@ -158,8 +165,9 @@ void distrust_volumes(const GroupState& state, const Array& array, Step& step) {
   }
   step.description += fmt::format(
       ". The other disks of the group keep their newer state, so the {} volumes on this array can "
-      "READ THE DATA OF OTHER VOLUMES, and count as damaged",
+      "READ THE DATA OF OTHER VOLUMES, and count as damaged. This CANNOT BE UNDONE",
       paths.size());
+  return {};
 }
 
 }  // namespace
@@ -275,7 +283,7 @@ Result<Steps> plan_member_return(const GroupState& state, const MemberId& id) {
   return steps;
 }
 
-Result<Steps> plan_choice(const GroupState& state, const MemberId& id) {
+Result<Steps> plan_choice(const GroupState& state, const MemberId& id, bool force) {
   ASSIGN_OR_RETURN(const auto member, find_member(state, id));
   const Array& array = *member.array;
   const action::RecordCurrentMember record{id.array, id.member};
@@ -286,7 +294,7 @@ Result<Steps> plan_choice(const GroupState& state, const MemberId& id) {
     if (!array.is_outdated) return Steps{};
     Step step{
         "choose " + id.member, fmt::format(fmt::runtime(choice), member.known->label()), {record}};
-    distrust_volumes(state, array, step);
+    RETURN_IF_ERROR(distrust_volumes(state, array, force, step));
     return Steps{step};
   }
   if (member.former == nullptr || !member.former->has_copy || member.former->is_being_erased ||
@@ -311,7 +319,7 @@ Result<Steps> plan_choice(const GroupState& state, const MemberId& id) {
        action::Run{{"udevadm", "settle"}, /*may_fail=*/true},
        action::Lvm{{"vgchange", "--activate=y", state.name}}}};
   const bool is_current = array.is_outdated && member.is(MemberState::kMissing);
-  if (!is_current) distrust_volumes(state, array, step);
+  if (!is_current) RETURN_IF_ERROR(distrust_volumes(state, array, force, step));
   return Steps{step};
 }
 

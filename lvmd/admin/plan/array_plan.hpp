@@ -39,8 +39,9 @@ struct MemberId {
 [[nodiscard]] Result<Steps> plan_member_removal(const GroupState& state, const MemberId& id,
                                                 const cli::DiskOptions& options);
 [[nodiscard]] Result<Steps> plan_member_return(const GroupState& state, const MemberId& id);
-// `state` must have the segments, and the users of all volumes.
-[[nodiscard]] Result<Steps> plan_choice(const GroupState& state, const MemberId& id);
+// `state` must have the segments, and the users of all volumes. A stale disk beside other PVs needs
+// `force`.
+[[nodiscard]] Result<Steps> plan_choice(const GroupState& state, const MemberId& id, bool force);
 
 // Returns no steps if the group has no mirror, and FailedPrecondition if one is not complete.
 [[nodiscard]] Result<Steps> plan_scrub(const GroupState& state, const cli::ScrubOptions& options);

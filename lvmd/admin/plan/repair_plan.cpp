@@ -15,23 +15,32 @@ namespace lvmd::admin {
 namespace {
 
 constexpr const char* kRepairTag = "lvmctl-repair";
+constexpr const char* kTemporaryPool = "lvmctl-repair-spare";
+
+// thin_restore fills its leaves only by half, which takes 33 bytes for a mapping. The rest is for
+// the counts of references, and for the kernel's next writes.
+constexpr std::uint64_t kBytesPerRestoredMapping = 64;
+// LVM's limit.
+constexpr model::Bytes kLargestMetadata{16192 * kMiB};
+
+model::Bytes metadata_size(const GroupState& state, const std::string& pool) {
+  const model::LogicalVolume* const metadata = state.group.find(pool + "_tmeta");
+  return metadata != nullptr ? metadata->size : model::Bytes{};
+}
 
 // LVM writes the new metadata to its spare LV, which it first creates or extends.
-Status check_room_for_metadata(const GroupState& state, const model::LogicalVolume& pool) {
+Status check_room_for_metadata(const GroupState& state, model::Bytes needed) {
   model::Bytes room{};
-  model::Bytes needed{};
   for (const model::PhysicalVolume& pv : state.group.physical_volumes)
     if (pv.allocatable && !pv.missing)
       room.value += to_bytes(pv.free, state.group.extent_size).value;
-  for (const model::LogicalVolume& lv : state.group.logical_volumes) {
+  for (const model::LogicalVolume& lv : state.group.logical_volumes)
     if (lv.is_pool_spare() && !is_lost(lv)) room.value += lv.size.value;
-    if (lv.name == pool.name + "_tmeta") needed = lv.size;
-  }
   if (room >= needed) return {};
   return fail(Code::kResourceExhausted,
-              "the repair needs {} for a copy of the metadata: remove a thick volume, or add a "
-              "disk with `lvmctl setup --disk`",
-              cli::format_size(needed.value));
+              "the repair needs {} more for a copy of the metadata: remove the old metadata of an "
+              "earlier repair or a thick volume, or add a disk with `lvmctl setup --disk`",
+              cli::format_size(needed.value - room.value));
 }
 
 Result<Steps> plan_pool_repair(const GroupState& state, const model::LogicalVolume& pool,
@@ -58,7 +67,7 @@ Result<Steps> plan_pool_repair(const GroupState& state, const model::LogicalVolu
   Steps steps;
   if (!works || options.force) {
     RETURN_IF_ERROR(check_closed(state, volumes));
-    RETURN_IF_ERROR(check_room_for_metadata(state, pool));
+    RETURN_IF_ERROR(check_room_for_metadata(state, metadata_size(state, pool.name)));
     steps.push_back(
         {fmt::format("repair {}", pool.id),
          fmt::format(
@@ -235,6 +244,20 @@ Result<std::optional<action::Lvm>> plan_metadata_repair(const GroupState& state,
       mark.command.push_back(state.path_of(name));
   if (mark.command.size() == words) return std::nullopt;
   return mark;
+}
+
+Result<std::vector<action::Lvm>> plan_larger_spare(const GroupState& state, const std::string& pool,
+                                                   std::uint64_t mappings) {
+  const std::uint64_t extent = state.group.extent_size.value;
+  const std::uint64_t extents = (mappings * kBytesPerRestoredMapping + extent - 1) / extent;
+  const model::Bytes size = std::min(model::Bytes{extents * extent}, kLargestMetadata);
+  if (size <= metadata_size(state, pool)) return std::vector<action::Lvm>{};
+  RETURN_IF_ERROR(check_room_for_metadata(state, model::Bytes{(2 * size.value) + extent}));
+  // LVM extends its spare only for a pool that has so much metadata, and never shrinks it.
+  return std::vector{action::Lvm{{"lvcreate", "--yes", "--type=thin-pool", "--activate=n",
+                                  "--extents=1", fmt::format("--poolmetadatasize={}b", size.value),
+                                  "--poolmetadataspare=y", "--name", kTemporaryPool, state.name}},
+                     action::Lvm{{"lvremove", "--yes", state.path_of(kTemporaryPool)}}};
 }
 
 }  // namespace lvmd::admin

@@ -8,6 +8,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "lib/cli/options.hpp"
 #include "lvmd/admin/plan/state.hpp"
@@ -52,5 +53,12 @@ struct PoolExamination {
 // commit is left, and that is not allowed.
 [[nodiscard]] Result<std::optional<action::Lvm>> plan_metadata_repair(
     const GroupState& state, const action::RepairPool& request, const PoolExamination& examination);
+
+// thin_restore gives each snapshot its own mappings, which can need more space than the damaged
+// metadata has. Returns the commands that extend LVM's spare for that many `mappings`, none if they
+// fit already, or ResourceExhausted.
+[[nodiscard]] Result<std::vector<action::Lvm>> plan_larger_spare(const GroupState& state,
+                                                                 const std::string& pool,
+                                                                 std::uint64_t mappings);
 
 }  // namespace lvmd::admin

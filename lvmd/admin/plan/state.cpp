@@ -22,6 +22,12 @@ Status check_unused(const GroupState& state, const std::string& path, const Disk
   if (!disk.group.empty())
     return refuse_disk(path, "belongs to volume group " + disk.group,
                        state.exists ? "" : ", or use that group with --volume-group " + disk.group);
+  for (const auto& [pv, members] : state.stopped_arrays)
+    if (disk.has(members))
+      return refuse_disk(
+          path,
+          fmt::format("has data of volume group {}, in an md array that does not run", state.name),
+          ", and reboot the host, so that md starts the array");
   if (!disk.users.empty())
     return refuse_disk(path, fmt::format("has {}", fmt::join(disk.users, " and ")));
   std::set<std::string> signatures = disk.signatures;

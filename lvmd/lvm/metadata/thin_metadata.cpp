@@ -336,6 +336,12 @@ std::optional<ThinCommit> newest_commit(int fd, ThinTrees& trees, const ThinPool
   return best;
 }
 
+std::optional<ThinCommit> choose_commit(int fd, ThinTrees& trees, const ThinPoolFacts& pool,
+                                        CommitChoice choice) {
+  const auto last = last_commit(fd, trees, pool);
+  return last || choice == CommitChoice::kOnlyLast ? last : newest_commit(fd, trees, pool);
+}
+
 // Returns the number of chunks.
 std::uint64_t write_mappings(ThinTrees& trees, std::uint64_t root, std::ostream& xml) {
   std::uint64_t first = 0;
@@ -434,11 +440,18 @@ bool has_same_mappings(int original_fd, int repaired_fd, const ThinPoolFacts& po
   });
 }
 
+std::uint64_t count_mappings(int fd, const ThinPoolFacts& pool, CommitChoice choice) {
+  ThinTrees trees{fd, pool};
+  const ThinCommit commit = choose_commit(fd, trees, pool, choice).value_or(ThinCommit{});
+  std::uint64_t count = 0;
+  for (const auto& [id, root] : commit.roots) count += trees.summarize(root).recency.chunks;
+  return count;
+}
+
 Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, CommitChoice choice,
                              std::ostream& xml) {
   ThinTrees trees{fd, pool};
-  auto commit = last_commit(fd, trees, pool);
-  if (!commit && choice == CommitChoice::kAlsoOld) commit = newest_commit(fd, trees, pool);
+  const auto commit = choose_commit(fd, trees, pool, choice);
   if (!commit)
     return fail(Code::kNotFound, "the metadata has no intact commit with the volumes of the pool");
   // As after a snapshot of each volume, the kernel takes all chunks for shared. That is always

@@ -53,6 +53,9 @@ enum class CommitChoice : std::uint8_t {
 [[nodiscard]] Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, CommitChoice choice,
                                            std::ostream& xml);
 
+// Returns how many mappings recover_thin_metadata() writes. A shared chunk counts for each volume.
+[[nodiscard]] std::uint64_t count_mappings(int fd, const ThinPoolFacts& pool, CommitChoice choice);
+
 // Calls `visit` with the offset and the length in bytes of each chunk of a thin volume, in
 // ascending order, until it returns false. The pool may be in use if `fd` has O_DIRECT, but the
 // volume must be flushed and must not change (ADR 57). After an error, the chunks that were visited

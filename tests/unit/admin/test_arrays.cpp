@@ -273,7 +273,9 @@ TEST_CASE("only a member without writes of its own returns through the bitmap [P
 TEST_CASE("the choice of a side overwrites neither [P-DISK-13]", "[admin]") {
   TestHost host;
   host.mirror(after({{member("a")}, {member("b")}})).lv("data", "md0");
-  const auto choose = [&host](const char* id) { return plan_choice(host, {"array", id}); };
+  const auto choose = [&host](const char* id) {
+    return plan_choice(host, {"array", id}, /*force=*/false);
+  };
   CHECK(outcome(choose("b")) == "choose b");
   CHECK(commands(choose("b").value()).empty());
   CHECK(is_refused(choose("a"), "not attached"));
@@ -294,7 +296,10 @@ TEST_CASE("a stale disk beside other PVs damages the volumes of its array [P-DIS
     host.pv("c").mirror(running).lv("data", "md0");
     host.lv("other", "c");
     if (running.find(id)->state != kInSync) host.former_members[id] = {.node = "/dev/x"};
-    return plan_choice(host, {"array", id}).value();
+    const Steps forced = plan_choice(host, {"array", id}, /*force=*/true).value();
+    CHECK(is_refused(plan_choice(host, {"array", id}, /*force=*/false), "--force") ==
+          commands(forced).contains("damaged"));
+    return forced;
   };
   const model::Array outdated = after({{member("a")}, {member("b")}});
   const model::Array degraded = after({{member("a"), member("b")}, {member("a")}});

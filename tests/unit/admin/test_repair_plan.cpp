@@ -67,6 +67,19 @@ TEST_CASE("a repair marks the volumes that it damages, and guesses only on reque
   CHECK(decide(std::nullopt, true) == "lvchange --addtag lvmd.v1:damaged=commit vg/one vg/two");
 }
 
+TEST_CASE("the spare grows for the mappings of snapshots [P-DISK-7]", "[admin]") {
+  // The metadata and the spare have 8 MiB each, and 20 MiB are free.
+  TestHost host;
+  host.pv("a", 11).pool("a");
+  constexpr std::uint64_t kPerMiB = 16384;
+  CHECK(plan_larger_spare(host, "pool", 8 * kPerMiB).value().empty());
+  const auto commands = plan_larger_spare(host, "pool", (8 * kPerMiB) + 1).value();
+  REQUIRE(commands.size() == 2);
+  CHECK(std::ranges::count(commands[0].command, "--poolmetadatasize=12582912b") == 1);
+  const auto refused = plan_larger_spare(host, "pool", 16 * kPerMiB);
+  CHECK((!refused && refused.error().message.contains("needs 8Mi more")));
+}
+
 TEST_CASE("a damaged volume is unusable until it is accepted [P-DISK-11]", "[admin]") {
   TestHost host;
   host.pv("a").pool("a").at("one").tags.emplace_back("lvmd.v1:damaged=mappings");
@@ -83,7 +96,10 @@ TEST_CASE("a pool that is not active yet needs no repair [P-COND-3]", "[admin]")
   TestHost host;
   host.pv("a").pool("a").at("pool").pool_condition.reset();
   host.at("one").device.reset();
+  host.at("pool_tmeta").device.reset();
   CHECK(condition_of(host.group, host.at("one")).message.starts_with("its thin pool is starting"));
+  host.at("pool_tmeta").device = host.at("two").device;
+  CHECK(condition_of(host.group, host.at("one")).message.contains("interrupted"));
   host.at("pool").activation_failed = true;
   CHECK(condition_of(host.group, host.at("one")).message.contains("lvmctl repair"));
 }

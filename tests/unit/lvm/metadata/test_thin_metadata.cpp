@@ -231,6 +231,12 @@ TEST_CASE("thin metadata: damage costs only the mappings below it", "[metadata][
       if (word.starts_with("data_begin="))
         found.push_back(std::stoi(word.substr(word.find('"') + 1)));
     CHECK(found == firsts);
+    std::uint64_t mappings = 0;
+    words = std::istringstream{xml.str()};
+    for (std::string word; words >> word;)
+      if (word.starts_with("length=")) mappings += std::stoul(word.substr(word.find('"') + 1));
+    CHECK(metadata::count_mappings(copy.open().get(), pool, metadata::CommitChoice::kOnlyLast) ==
+          mappings);
   }
   // A write of the tree is lost, so it disagrees with the details.
   publish_pair(image, image.branch({{0, shared}}), second_root, 3);
