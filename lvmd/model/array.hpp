@@ -52,6 +52,8 @@ struct ArrayMember {
   std::uint64_t inherited_sectors = 0;
 
   [[nodiscard]] bool is_in_array() const { return state < State::kMissing; }
+  // md still lists it, but its disk has left the host.
+  [[nodiscard]] bool is_detached() const { return is_in_array() && size.value == 0; }
   [[nodiscard]] bool has_copy() const { return state == State::kInSync && responds; }
   // The argument for `lvmctl disk`. The path of a member that has left may belong to another disk.
   [[nodiscard]] std::string name() const;

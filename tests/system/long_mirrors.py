@@ -198,6 +198,20 @@ def test_a_replacement_interrupts_a_scrub_and_outlives_both_old_disks() -> None:
         assert host.checksum("data") == checksum
 
 
+def test_a_disk_returns_while_md_lists_its_former_name() -> None:
+    """udev does not always remove a member whose disk has left. [P-DISK-13]"""
+    with disk_host(2, _MIRROR) as host:
+        host.fill("data")
+        host.shell("ln -s /dev/null /etc/udev/rules.d/64-md-raid-assembly.rules && udevadm control --reload")
+        host.pull(DISKS[1])
+        write(host, "first")
+        host.attach(DISKS[1])
+        host.shell("udevadm settle; grep '(F)' /proc/mdstat")
+        host.change(host.advice("lvmctl disk reattach"))
+        host.assert_mirrored()
+        assert read(host) == "first"
+
+
 def test_a_disk_returns_and_another_fails_in_silence() -> None:
     """Nothing but lvmd's probe reads the second one. [P-COND-7, P-DISK-13]"""
     with mapped_mirror() as (host, (one, two)):

@@ -249,11 +249,15 @@ class StateReader {
         member = std::ranges::find(array.members, id, &model::ArrayMember::id);
       if (member == array.members.end())
         member = array.members.insert(member, {.state = model::ArrayMember::State::kRemoved});
-      // A copy of a working member has its id.
-      if (member->is_in_array() && !is_this(*member)) continue;
+      // While md holds on to a disk that has left the host, that disk returns with another name.
+      const bool has_returned =
+          member->state == model::ArrayMember::State::kFailed && member->is_detached();
+      // Otherwise, this is a copy of the member, which has the same id.
+      if (member->is_in_array() && !is_this(*member) && !has_returned) continue;
       member->id = id;
       member->serial = names.serial;
-      member->paths = names.paths;
+      if (!has_returned) member->paths.clear();
+      member->paths.insert(member->paths.end(), names.paths.begin(), names.paths.end());
       state_.former_members[id] = {
           .node = device.node,
           .may_have_own_writes = superblock->ran_degraded || cli::exists(divergence_marker(id)),

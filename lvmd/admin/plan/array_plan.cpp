@@ -51,8 +51,7 @@ Result<Member> find_member(const GroupState& state, const MemberId& id) {
 
 Step detach_step(const Member& old, const MemberId& id, bool fails, const std::string& remark) {
   const std::string& array = old.array->device;
-  // mdadm's word for the members whose disks have left the host.
-  const std::string operand = old.known->size.value == 0 ? "detached" : old.known->name();
+  const std::string operand = old.known->is_detached() ? "detached" : old.known->name();
   Step step{"remove-member " + id.member,
             fmt::format("Remove {} from array {}{}", old.known->label(), array, remark),
             {action::Run{{"mdadm", "--manage", array, "--remove", operand}}}};

@@ -285,6 +285,7 @@ struct ThinCommit {
   // The root of the mappings of each volume, by its thin id. A volume without one has none.
   std::map<std::uint64_t, std::uint64_t> roots{};
   std::set<std::uint64_t> damaged{};
+  bool lacks_details = false;
 };
 
 // Returns the commit that the superblock names, or nullopt if it leads to none of the volumes.
@@ -300,6 +301,7 @@ std::optional<ThinCommit> last_commit(int fd, ThinTrees& trees, const ThinPoolFa
     // The details can be damaged without a loss. If they are not, they reveal a lost write.
     const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, id);
     if (root) commit.roots[id] = *root;
+    if (!chunks) commit.lacks_details = true;
     if (!mappings.is_complete || (chunks && *chunks != mappings.recency.chunks))
       commit.damaged.insert(id);
   }
@@ -431,7 +433,9 @@ bool has_same_mappings(int original_fd, int repaired_fd, const ThinPoolFacts& po
   ThinTrees repaired_trees{repaired_fd, pool};
   const auto original = last_commit(original_fd, original_trees, pool);
   const auto repaired = last_commit(repaired_fd, repaired_trees, pool);
-  if (!original || !repaired || !repaired->damaged.empty()) return false;
+  // The details have the time of a volume's last snapshot. With a wrong guess, a write to the
+  // volume would change that snapshot.
+  if (!original || original->lacks_details || !repaired || !repaired->damaged.empty()) return false;
   return std::ranges::all_of(repaired->roots, [&](const auto& volume) {
     const auto root = original->roots.find(volume.first);
     const std::uint64_t hash =

@@ -37,7 +37,8 @@ struct ThinPoolFacts {
 // True if an intact superblock shows that either the pool's metadata or LVM's is out of date.
 [[nodiscard]] bool is_of_other_transaction(int fd, const ThinPoolFacts& pool);
 
-// True if the result of thin_repair(8) has exactly the readable mappings of the last commit.
+// True if the result of thin_repair(8) has exactly the readable mappings of the last commit, and if
+// it had no need to guess the details of a volume.
 [[nodiscard]] bool has_same_mappings(int original_fd, int repaired_fd, const ThinPoolFacts& pool);
 
 enum class CommitChoice : std::uint8_t {

@@ -279,6 +279,13 @@ TEST_CASE("thin metadata: intact mappings need no details", "[metadata][P-DISK-7
   image.last_commit(image.mappings({{0, 10}, {1, 11}}));
   CHECK(recover(image).value().contains(R"(origin_begin="0" data_begin="10" length="2")"));
 
+  CHECK_FALSE(metadata::has_same_mappings(image.open().get(), image.open().get(), facts()));
+}
+
+TEST_CASE("thin metadata: the result of thin_repair must be the same", "[metadata][P-DISK-7]") {
+  ThinImage image;
+  image.publish(image.node(ThinImage::kLeaf, 8, {{7, image.mappings({{0, 10}, {1, 11}})}}),
+                image.node(ThinImage::kLeaf, 24, {{7, 2}}), 128);
   ThinImage repaired;
   const auto is_accepted = [&] {
     return metadata::has_same_mappings(image.open().get(), repaired.open().get(), facts());
