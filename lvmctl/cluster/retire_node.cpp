@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "lib/api/logical_volume.hpp"
+#include "lib/base/process.hpp"
 #include "lib/cli/plan.hpp"
 #include "lib/cli/terminal.hpp"
 #include "lvmctl/cluster/retirement.hpp"

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <google/protobuf/util/time_util.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <chrono>

@@ -237,9 +237,8 @@ class StateReader {
       };
       const bool is_free = state::entries_of(device.directory / "holders").empty();
       const bool is_named = std::ranges::count(nodes_, device.node) != 0;
-      if (!std::ranges::any_of(array.members, is_this) &&
-          !(is_free && (!names.array_id.empty() || is_named)))
-        continue;
+      const bool may_be_member = is_free && (!names.array_id.empty() || is_named);
+      if (!may_be_member && std::ranges::none_of(array.members, is_this)) continue;
       const auto superblock = state::read_superblock(device.node, array.metadata);
       if (!superblock || superblock->member_id.empty() || superblock->array_id != array.id)
         continue;

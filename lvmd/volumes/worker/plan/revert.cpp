@@ -11,6 +11,7 @@
 #include "lib/base/timestamp.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/condition.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/request_rules.hpp"
