@@ -13,7 +13,7 @@ from tools.testbed.go.build import build
 from tools.testbed.kube import NODE, ControlPlane, KubeError
 from tools.testbed.kube.servers import free_ports
 from tools.testbed.node import Node
-from tools.testbed.vm import Machine, cluster, ensure_snapshot
+from tools.testbed.vm import Machine, Variant, cluster, ensure_snapshot
 
 from .installation import DRIVER, reconciler_token
 from .reconciler_unit import ReconcilerUnit
@@ -52,11 +52,12 @@ class ClusterNode:
         self.is_on = False
 
     def start_machine(self, stack: ExitStack, share: Path | None = None,
-                      build_tree: Path | None = paths.INSTALL_TREE) -> None:
+                      build_tree: Path | None = paths.INSTALL_TREE,
+                      adapt: Callable[[Variant], Variant] = lambda usual: usual) -> None:
         """Restores the VM. `stack` ends it. The next step is to set `node`. Without
         `build_tree`, the VM has nothing of lvmd."""
         kubelet = build("kubelet", paths.CACHE / "go", self._progress)
-        saved = ensure_snapshot(paths.CACHE / "vm", variant=cluster.variant(kubelet))
+        saved = ensure_snapshot(paths.CACHE / "vm", variant=adapt(cluster.variant(kubelet)))
         # The API server reaches kubelet at the same port of the host's loopback.
         self._port, self.move_port, self.spare_port = ports = free_ports(3)
         self.machine = stack.enter_context(

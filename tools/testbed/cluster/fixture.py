@@ -12,6 +12,7 @@ from pathlib import Path
 from tools.testbed import paths
 from tools.testbed.kube import NODE, ControlPlane
 from tools.testbed.node import Node
+from tools.testbed.vm import Variant
 
 from . import installation
 from .cluster_node import ClusterNode
@@ -86,6 +87,11 @@ class Fixture:
             self._stack.close()
             raise
 
+    @staticmethod
+    def adapt(variant: Variant) -> Variant:
+        """The VM of the nodes."""
+        return variant
+
     def _set_up(self) -> None:
         self._start_plane()
         token = installation.install(self.plane, paths.CACHE / "go", self._manifests)
@@ -108,7 +114,7 @@ class Fixture:
     def _start_node(self, name: str, *flags: str) -> ClusterNode:
         """Starts a node with all its services. `flags` are additional flags of lvmd-reconciler."""
         made = ClusterNode(self.plane, name, say, flags=flags, logs=self.logs)
-        made.start_machine(self._stack, self.share)
+        made.start_machine(self._stack, self.share, adapt=self.adapt)
         made.node = Node(made.machine, GROUP, lvmd_yaml(name))
         made.start_kubelet()
         made.wait_until_ready()

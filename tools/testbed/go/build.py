@@ -67,6 +67,8 @@ PROGRAMS = {
     "agnhost": Program("storage-e2e", "k8s.io/kubernetes/test/images/agnhost"),
     "ginkgo": Program("storage-e2e", "github.com/onsi/ginkgo/v2/ginkgo"),
     "actionlint": Program("actionlint", "github.com/rhysd/actionlint/cmd/actionlint"),
+    **{name: Program("containerd", f"github.com/containerd/containerd/v2/cmd/{name}")
+       for name in ("containerd", "containerd-shim-runc-v2")},
     "etcd": Program("etcd", "go.etcd.io/etcd/server/v3"),
     "helm": Program("helm", "helm.sh/helm/v4/cmd/helm"),
     "hypertopolvm": Program("topolvm", "github.com/topolvm/topolvm/cmd/hypertopolvm"),
