@@ -249,3 +249,33 @@ def test_what_gitops_tools_need() -> None:
             annotations = each["metadata"]["annotations"]
             assert annotations["argocd.argoproj.io/sync-options"] == "Prune=false,Delete=false"
             assert annotations["kustomize.toolkit.fluxcd.io/prune"] == "disabled"
+
+
+def test_only_the_installer_adds_a_privileged_container() -> None:
+    def privileged(objects: Objects) -> list[str]:
+        pods = [pod(objects, key) for key in objects if key[0] in ("DaemonSet", "Deployment")]
+        return [each["name"] for spec in pods for each in spec["containers"] + spec.get("initContainers", [])
+                if each["securityContext"].get("privileged")]
+
+    assert privileged(render(*_EVERYTHING)) == []
+    objects = render("--set=installer.enabled=true,installer.volumeGroup=vg0,installer.poolSize=0")
+    assert privileged(objects) == ["install"]
+    installer = ("DaemonSet", "lvmd-installer")
+    assert pod(objects, installer)["initContainers"][0]["args"][1:] == ["--pool-size=0", "--volume-group=vg0"]
+    assert objects[installer]["spec"]["updateStrategy"]["rollingUpdate"] == {"maxSurge": 0, "maxUnavailable": 1}
+
+
+@pytest.mark.parametrize(("values", "message"), [
+    ("", "takes no space by default"), ("installer.disks={/dev/sdb}", "disks"),
+    ("installer.loop=1Gi,installer.disks={/dev/disk/by-id/a}", "for a trial"),
+    ("installer.loop=1Gi,migration.fromTopoLVM=true", "beside TopoLVM"),
+])
+def test_the_installer_needs_clear_values(values: str, message: str) -> None:
+    with pytest.raises(helm.HelmError, match=message):
+        render(f"--set=installer.enabled=true,{values}".rstrip(","))
+
+
+def test_the_tracking_of_capacity_can_be_turned_off() -> None:
+    objects = render("--set=controller.storageCapacityTracking.enabled=false")
+    assert objects["CSIDriver", "topolvm.io"]["spec"]["storageCapacity"] is False
+    assert "capacity" not in json.dumps(pod(objects, _CONTROLLER))

@@ -13,10 +13,16 @@ from .tree import File, Tree
 
 PROGRAMS = ("lvmd-reconciler", "csi-controller")
 """The programs that have an image each. A program's image has its name."""
+INSTALLER = "lvmd-installer"
+IMAGES = (*PROGRAMS, INSTALLER)
+"""The images of a release."""
 USER = 65532
 MAX_BYTES = 40_000_000
 _CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
-_OWN_FILES = Path(__file__).resolve().parents[2] / "packaging/container/etc"
+_PACKAGING = Path(__file__).resolve().parents[2] / "packaging"
+# What packaging/installer/run and the idle container need, by their paths in Debian's packages.
+_TOOLS = {"sh": "/bin/dash", "chroot": "/usr/sbin/chroot", "cp": "/bin/cp", "mktemp": "/bin/mktemp",
+          "rm": "/bin/rm", "sleep": "/bin/sleep", "tail": "/usr/bin/tail"}
 # Header-only libraries. They are in both programs, which do not list them.
 _COMPILED_IN = ("libcli11-dev", "nlohmann-json3-dev")
 
@@ -48,14 +54,33 @@ def build_image(installed: Path, program: str, output: Path,
     if tree.size > MAX_BYTES:
         raise ImageError(f"the image of {program} has {tree.size} bytes of files; "
                          f"the limit is {MAX_BYTES}")
+    return _pack(tree, program, version, output, [path], linked_in, root)
+
+
+def build_installer(deb: Path, rpm: Path, version: str, output: Path, root: Path = debian.HOST) -> Image:
+    """Like build_image, for the image INSTALLER with these two packages of lvmd."""
+    tree = Tree()
+    owners = debian.owners([Path(path) for path in _TOOLS.values()], root)
+    for name, path in _TOOLS.items():
+        _add_program(tree, debian.below(root, Path(path)), f"/bin/{name}", root, owners[Path(path)])
+    files = {"lvmd.deb": deb, "lvmd.rpm": rpm} | {
+        script.name: script for script in (_PACKAGING / "installer").iterdir()}
+    for name, file in files.items():
+        tree.add(f"/installer/{name}", File(file.read_bytes(), 0o644))
+    tree.add("/installer/version", File(f"{version}\n".encode(), 0o644))
+    return _pack(tree, INSTALLER, version, output, ["/bin/sleep", "infinity"], (), root)
+
+
+def _pack(tree: Tree, program: str, version: str, output: Path, command: list[str],
+          linked_in: Sequence[str], root: Path) -> Image:
     time = _time()
     architecture = debian.architecture(root)
     name = f"localhost/{program}:{version}"
     archive, digest = oci.archive(tree.tar(time), oci.Description(
         name=name, architecture=architecture, time=time, config={
             "User": f"{USER}:{USER}",
-            "Entrypoint": [path],
-            "Env": ["PATH=/usr/bin"],
+            "Entrypoint": command,
+            "Env": ["PATH=/usr/bin:/bin"],
             "WorkingDir": "/",
             "Labels": {"org.opencontainers.image.title": program,
                        "org.opencontainers.image.version": version,
@@ -76,17 +101,22 @@ def build_image(installed: Path, program: str, output: Path,
 def contents(program: Path, path: str, root: Path = debian.HOST) -> Tree:
     """All files of the image, with `program` at `path`."""
     tree = Tree()
-    tree.add(path, File(program.read_bytes(), 0o755))
+    _add_program(tree, program, path, root)
+    tree.add(_CERTIFICATES, File(_certificates(root), 0o644, "ca-certificates"))
+    for file in sorted((_PACKAGING / "container/etc").iterdir()):
+        tree.add(f"/etc/{file.name}", File(file.read_bytes(), 0o644))
+    return tree
+
+
+def _add_program(tree: Tree, program: Path, path: str, root: Path, owner: str | None = None) -> None:
+    """Also adds its libraries. `owner` is its Debian package."""
+    tree.add(path, File(program.read_bytes(), 0o755, owner))
     needed = libraries.needed(program, root)
     for library, package in debian.owners(needed, root).items():
         # By the requested name, without the links to it. The linker's path is fixed.
         directory = "" if library == needed[0] else "/usr"
         tree.add(directory + str(library).removeprefix("/usr"),
                  File(debian.below(root, library).read_bytes(), 0o755, package))
-    tree.add(_CERTIFICATES, File(_certificates(root), 0o644, "ca-certificates"))
-    for file in sorted(_OWN_FILES.iterdir()):
-        tree.add(f"/etc/{file.name}", File(file.read_bytes(), 0o644))
-    return tree
 
 
 def _certificates(root: Path) -> bytes:

@@ -29,7 +29,8 @@ def ensure(architecture: str, progress: Progress) -> Path:
                 "Dir::State::status": os.devnull, "Debug::NoLocking": "true"}
     apt = ["apt-get", "--quiet", *(f"--option={name}={value}" for name, value in settings.items())]
     libraries = re.findall(r"[\w+-]+-dev\b", (ROOT / "packaging/debian/control").read_text())
-    install = [*apt, "install", "--yes", *libraries, "libstdc++-12-dev", "ca-certificates"]
+    install = [*apt, "install", "--yes", *libraries, "libstdc++-12-dev", "ca-certificates",
+               "coreutils", "dash"]
     process.logged(f"looking for the libraries for {architecture}", [*apt, "update"], progress,
                    log_name="sysroot")
     # The error of a failure comes from the download.

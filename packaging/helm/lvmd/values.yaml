@@ -1,15 +1,16 @@
 # The defaults match the nodes that `lvmctl setup --kubernetes` has prepared.
 # docs/reference/helm.md describes the values.
 
-# The images of lvmd-reconciler and csi-controller.
+# The images of lvmd-reconciler, csi-controller and the installer.
 image:
   # `localhost` stands for images that you have imported on every node.
   # docs/reference/helm.md describes how to copy them to a registry.
   registry: localhost
   # The default is the chart's appVersion. TAG@sha256:DIGEST pins the image of lvmd-reconciler.
   tag: ""
-  # The same for csi-controller. The default is `tag` without its digest.
+  # The same for csi-controller and the installer. The default is `tag` without its digest.
   controllerTag: ""
+  installerTag: ""
   # These two apply to the sidecars, too.
   pullPolicy: IfNotPresent
   pullSecrets: []
@@ -21,6 +22,26 @@ migration:
   # Required where TopoLVM is installed. lvmd-reconciler then runs only on the nodes with the label
   # lvmd.io/node=true.
   fromTopoLVM: false
+
+# Installs lvmd's package on the nodes, and sets each node up once. It adds a privileged init
+# container, so whoever can change its DaemonSet is root on the nodes.
+installer:
+  enabled: false
+  # Blank disks, as paths or patterns below /dev/disk, such as /dev/disk/by-id/nvme-Samsung_*.
+  disks: []
+  # Keeps all data on pairs of these disks. The nodes need the package mdadm.
+  mirror: false
+  # An existing volume group, or the name of the new one; the default is lvmd.
+  volumeGroup: ""
+  # For a trial without disks: the size of a file, such as 10Gi.
+  loop: ""
+  # As the options --thin-pool, --pool-size and --kubelet-root of `lvmctl setup`.
+  thinPool: ""
+  poolSize: ""
+  kubeletRoot: ""
+  nodeSelector:
+    kubernetes.io/os: linux
+  tolerations: []
 
 reconciler:
   # The GID of the group lvmd on the nodes, which `getent group lvmd` shows.
@@ -46,6 +67,10 @@ controller:
   replicas: 2
   # Adds csi-attacher, for clusters that need VolumeAttachment objects.
   attachRequired: false
+  storageCapacityTracking:
+    # The scheduler chooses only nodes that have reported enough space. Turn it off if the cluster
+    # autoscaler must add nodes for new claims.
+    enabled: true
   deletedNodes:
     # After a Node has been absent for this long, the deletion of its volumes no longer waits for it.
     gracePeriod: 1h

@@ -43,6 +43,11 @@
 {{- if and (.Values.moves).enabled .Values.controller.enabled }}true{{ end }}
 {{- end }}
 
+{{- /* "true" if the scheduler uses the nodes' capacity. The values of an older release lack the key. */}}
+{{- define "lvmd.tracksCapacity" }}
+{{- if dig "storageCapacityTracking" "enabled" true .Values.controller }}true{{ end }}
+{{- end }}
+
 {{- /* The annotations with which Helm, Argo CD and Flux do not delete an object. */}}
 {{- define "lvmd.keep" -}}
 helm.sh/resource-policy: keep

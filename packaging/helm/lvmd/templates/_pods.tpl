@@ -8,6 +8,8 @@
 {{- $tag := $root.Values.image.tag | default $root.Chart.AppVersion }}
 {{- if eq (last .) "csi-controller" }}
 {{- $tag = $root.Values.image.controllerTag | default (splitList "@" $tag | first) }}
+{{- else if eq (last .) "lvmd-installer" }}
+{{- $tag = $root.Values.image.installerTag | default (splitList "@" $tag | first) }}
 {{- end }}
 {{- printf "%s/%s:%s" (trimSuffix "/" $root.Values.image.registry) (last .) $tag }}
 {{- end }}
@@ -53,6 +55,7 @@
     - --extra-create-metadata
     # There is no --strict-topology, because a clone must be on the node of its source,
     # whichever node the scheduler has chosen.
+    {{- if include "lvmd.tracksCapacity" (first .) }}
     - --enable-capacity
     # The default of one request a second needs hours for a large cluster.
     - --kube-api-capacity-qps=200
@@ -60,6 +63,7 @@
     - --capacity-threads=8
     # The owner of the CSIStorageCapacity objects: pod, ReplicaSet, Deployment.
     - --capacity-ownerref-level=2
+    {{- end }}
     {{- else if eq $name "resizer" }}
     # Volumes can be expanded while in use, so csi-resizer need not watch all pods.
     - --handle-volume-inuse-error=false

@@ -50,6 +50,12 @@
       " scale deployment " .name " --replicas=0") }}
 {{- end }}
 {{- end }}
+{{- /* The scheduler would wait for capacities that nothing publishes. */}}
+{{- if and $driver $driver.spec.storageCapacity (not (include "lvmd.tracksCapacity" .))
+      (not (include "lvmd.manages" (list . "storage.k8s.io/v1" "CSIDriver" .Values.driverName))) }}
+{{- fail (print "The CSIDriver does not belong to this release, and tracks capacity. First run: "
+      "kubectl patch csidriver " .Values.driverName ` --patch '{"spec":{"storageCapacity":false}}'`) }}
+{{- end }}
 {{- if and $driver (ne $driver.spec.attachRequired .Values.controller.attachRequired) }}
 {{- fail (print "attachRequired of a CSIDriver cannot be changed. Add --set "
       "controller.attachRequired=" $driver.spec.attachRequired ", or first run: "

@@ -18,6 +18,6 @@ spec:
   podInfoOnMount: false
   # The scheduler chooses only nodes with enough space, by the CSIStorageCapacity objects of
   # csi-provisioner.
-  storageCapacity: true
+  storageCapacity: {{ include "lvmd.tracksCapacity" . | default "false" }}
   volumeLifecycleModes: [Persistent]
 {{- end }}
