@@ -14,7 +14,8 @@ project(
     'prefix=/usr',
     'sysconfdir=/etc',
     'localstatedir=/var',
-    'libexecdir=lib/lvmd',
+    # Under SELinux, a program below /usr/lib would run in systemd's domain, without a network.
+    'libexecdir=libexec/lvmd',
   ],
 )
 

@@ -48,6 +48,7 @@ nav:
           - guides/configure-by-hand.md
           - guides/manifests.md
       - In a cluster or on a host:
+          - guides/installer.md
           - guides/fleet.md
           - guides/encryption.md
           - guides/io-limits.md

@@ -7,7 +7,7 @@ configure_file(
   install: true,
   install_dir: unit_dir,
 )
-foreach unit : ['lvmd-backup@.service', 'lvmd-reconciler.service', 'lvmd-scrub.service']
+foreach unit : ['lvmd-backup@.service', 'lvmd-reconciler.service', 'lvmd-scrub.service', 'lvmd-trim.service']
   configure_file(
     input: unit + '.in',
     output: unit,
@@ -28,9 +28,9 @@ install_data(
   'lvmd.socket',
   'lvmd-ro.socket',
   'lvmd-backup@.timer',
-  'lvmd-csi.socket',
   'lvmd-loop.service',
   'lvmd-scrub.timer',
+  'lvmd-trim.timer',
   install_dir: unit_dir,
 )
 configure_file(

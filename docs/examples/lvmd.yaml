@@ -30,7 +30,7 @@ device-classes:
 #  - name: small-files
 #    ext4: ["-i", "4096"]
 
-# With this key lvmd is the CSI driver of a Kubernetes node. It also needs lvmd-csi.socket.
+# With this key lvmd is the CSI driver of a Kubernetes node.
 #csi:
 #  kubelet-root: /var/lib/kubelet
 

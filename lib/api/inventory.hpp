@@ -44,6 +44,8 @@ struct Capacity {
   std::map<std::string, ClassSpace> space{};
   // The optional features of volumes that lvmd has (lib/base/attributes.hpp).
   std::set<std::string> features{};
+  // The name that lvmd gives kubelet for this node. Empty unless lvmd is the CSI driver.
+  std::string node_name{};
 
   friend bool operator==(const Capacity&, const Capacity&) = default;
 };

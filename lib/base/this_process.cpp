@@ -55,6 +55,13 @@ std::string host_name() {
   return ::uname(&names) == 0 ? static_cast<const char*>(names.nodename) : "";
 }
 
+std::string node_name_or_host(std::string name) {
+  if (name.empty()) name = host_name();
+  for (char& c : name)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return name;
+}
+
 Status block_signals(std::initializer_list<int> signals) {
   const sigset_t set = set_of(signals);
   if (::sigprocmask(SIG_BLOCK, &set, nullptr) != 0) return fail_errno(errno, "sigprocmask");

@@ -31,6 +31,10 @@ void name_process(const char* name);
 // Returns the current host name, or an empty string if it cannot be read.
 [[nodiscard]] std::string host_name();
 
+// Returns `name` in lower case, or the host name if it is empty. That is how kubelet names its
+// Node.
+[[nodiscard]] std::string node_name_or_host(std::string name = {});
+
 // Blocks the signals. Call it before the first thread starts, so that all threads inherit the mask.
 [[nodiscard]] Status block_signals(std::initializer_list<int> signals);
 

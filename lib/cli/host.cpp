@@ -1,18 +1,20 @@
 #include "lib/cli/host.hpp"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include <yaml-cpp/yaml.h>
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <filesystem>
 #include <span>
 
 #include "lib/base/run_program.hpp"
 #include "lib/base/split.hpp"
+#include "lib/base/this_process.hpp"
 #include "lib/base/unique_fd.hpp"
 
 namespace lvmd::cli {
@@ -20,15 +22,61 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr const char* kK3sConfig = "/etc/rancher/k3s/config.yaml";
+
+// k3s reads its file, and then the files beside it in the order of their names.
+std::vector<std::string> k3s_files(const std::string& file) {
+  std::vector<std::string> files;
+  std::error_code error;
+  for (const auto& entry : fs::directory_iterator{file + ".d", error})
+    if (entry.path().extension() == ".yaml" || entry.path().extension() == ".yml")
+      files.push_back(entry.path());
+  std::ranges::sort(files);
+  files.insert(files.begin(), file);
+  return files;
+}
+
+// A later flag wins, so the result has the environment, the files and the arguments in this order.
+std::vector<std::string> k3s_arguments(std::vector<std::string> variables,
+                                       std::vector<std::string> arguments) {
+  // k3s overwrites its arguments in /proc, to hide its token. Its installer writes these units.
+  for (const std::string unit : {"k3s.service", "k3s-agent.service"}) {
+    if (!exists("/etc/systemd/system/" + unit)) continue;
+    std::ranges::move(split(unit_property(unit, "ExecStart"), ' '), std::back_inserter(arguments));
+    std::string text = read_text("/etc/systemd/system/" + unit + ".env");
+    std::erase_if(text, [](char c) { return c == '"' || c == '\''; });
+    std::ranges::move(split(text), std::back_inserter(variables));
+  }
+  std::string file = flag_value(arguments, "config");
+  if (file.empty()) file = flag_value(variables, "K3S_CONFIG_FILE");
+  std::vector<std::string> all{"--node-name=" + flag_value(variables, "K3S_NODE_NAME")};
+  for (const std::string& each : k3s_files(file.empty() ? kK3sConfig : file))
+    std::ranges::move(flags_of_k3s_config(read_text(each)), std::back_inserter(all));
+  all.insert(all.end(), arguments.begin(), arguments.end());
+  return all;
+}
+
 // Returns no arguments unless the process is a kubelet of this host, and not that of a container.
 std::vector<std::string> kubelet_arguments(const fs::path& process) {
   const std::string name = first_line(process / "comm");
-  const bool is_kubelet = name == "kubelet" || name == "kubelite" || name.starts_with("k3s-");
-  if (!is_kubelet || !is_same_path(process / "root", "/")) return {};
+  const bool is_k3s = name == "k3s" || name == "k3s-server" || name == "k3s-agent";
+  if (name != "kubelet" && name != "kubelite" && !is_k3s) return {};
+  if (!is_same_path(process / "root", "/")) return {};
   auto arguments = split(read_text(process / "cmdline"), '\0');
+  if (is_k3s) return k3s_arguments(split(read_text(process / "environ"), '\0'), arguments);
   if (const std::string file = flag_value(arguments, "kubelet-args-file"); !file.empty())
     return split(read_text(file), '\n');
   return arguments;
+}
+
+std::string node_name_in(const std::vector<std::string>& arguments) {
+  if (const std::string name = flag_value(arguments, "hostname-override"); !name.empty())
+    return node_name_or_host(name);
+  const std::string name = flag_value(arguments, "node-name");
+  if (flag_value(arguments, "with-node-id") == "true" ||
+      std::ranges::count(arguments, "--with-node-id") > 0)
+    return node_name_or_host(name) + "-" + first_line("/etc/rancher/node/id");
+  return name.empty() ? name : node_name_or_host(name);
 }
 
 }  // namespace
@@ -110,6 +158,39 @@ std::string flag_value(const std::vector<std::string>& arguments, const std::str
   return value;
 }
 
+std::vector<std::string> flags_of_k3s_config(const std::string& text) {
+  std::vector<std::string> flags;
+  try {
+    for (const auto& entry : YAML::Load(text)) {
+      std::string flag = "--" + entry.first.Scalar();
+      // "+" appends to the list of an earlier file.
+      if (flag.ends_with('+')) flag.pop_back();
+      if (entry.second.IsScalar()) flags.push_back(flag + "=" + entry.second.Scalar());
+      if (!entry.second.IsSequence()) continue;
+      for (const auto& item : entry.second) flags.push_back(flag + "=" + item.Scalar());
+    }
+  } catch (const YAML::Exception&) {
+    return {};
+  }
+  return flags;
+}
+
+std::vector<Mismatch> compare_with_kubelet(const Kubelet& kubelet, const std::string& root,
+                                           const std::string& node_name) {
+  std::vector<Mismatch> found;
+  if (kubelet.is_found && kubelet.root != root && !is_same_path(kubelet.root, root))
+    found.push_back({fmt::format("kubelet uses {}, but lvmd serves {}", kubelet.root, root),
+                     "correct csi.kubelet-root in lvmd.yaml, and run `systemctl restart lvmd`"});
+  if (const std::string own = node_name_or_host(node_name);
+      !kubelet.node_name.empty() && kubelet.node_name != own)
+    found.push_back(
+        {fmt::format("kubelet calls this node {}, but lvmd calls it {}", kubelet.node_name, own),
+         fmt::format("set csi.node-name in lvmd.yaml to {0}, run `kubectl label node {0} "
+                     "topology.topolvm.io/node-`, and then `systemctl restart lvmd`",
+                     kubelet.node_name)});
+  return found;
+}
+
 Kubelet find_kubelet() {
   Kubelet kubelet;
   bool is_running = false;
@@ -119,20 +200,21 @@ Kubelet find_kubelet() {
     const auto arguments = kubelet_arguments(process->path());
     if (arguments.empty()) continue;
     is_running = true;
-    kubelet.node_name = flag_value(arguments, "hostname-override");
-    if (kubelet.node_name.empty()) kubelet.node_name = flag_value(arguments, "node-name");
-    for (char& c : kubelet.node_name) c = static_cast<char>(std::tolower(c));
+    kubelet.node_name = node_name_in(arguments);
+    // Unlike the others, kubelet itself has no further source of its arguments.
+    const bool is_complete = first_line(process->path() / "comm") == "kubelet";
+    if (is_complete) kubelet.node_name = node_name_or_host(kubelet.node_name);
     if (const std::string root = flag_value(arguments, "root-dir"); root.starts_with('/')) {
       kubelet.root = (fs::path{root} / "").lexically_normal().parent_path();
       kubelet.is_found = true;
       return kubelet;
     }
-    // Unlike the others, kubelet itself has no further source of its arguments.
-    if (first_line(process->path() / "comm") == "kubelet") {
+    if (is_complete) {
       kubelet.is_found = true;
       return kubelet;
     }
   }
+  if (!is_running) kubelet.node_name = node_name_in(k3s_arguments({}, {}));
   // MicroK8s links the default directory to its own, so the default is last.
   for (const std::string root :
        {"/var/snap/microk8s/common/var/lib/kubelet", "/var/lib/k0s/kubelet", kDefaultKubeletRoot})

@@ -42,12 +42,26 @@ struct Kubelet {
   // False if kubelet neither runs nor has left a directory. `root` is the default then.
   bool is_found = false;
   std::string root = kDefaultKubeletRoot;
-  // Empty unless kubelet's arguments override the host name.
+  // Empty if it is not known, and then probably the host name.
   std::string node_name{};
 };
 
-// Reads the arguments of a running kubelet, k3s or MicroK8s, and else looks for known directories.
+// Reads the arguments of a running kubelet, k3s or MicroK8s, and the configuration of k3s. If these
+// name no directory, looks for known ones.
 [[nodiscard]] Kubelet find_kubelet();
+
+// Returns the flags that a configuration file of k3s stands for, or none if it is not valid YAML.
+[[nodiscard]] std::vector<std::string> flags_of_k3s_config(const std::string& text);
+
+struct Mismatch {
+  std::string message;
+  std::string remedy;
+};
+
+// Returns the reasons why lvmd cannot serve `kubelet` with these values of `csi` in lvmd.yaml.
+[[nodiscard]] std::vector<Mismatch> compare_with_kubelet(const Kubelet& kubelet,
+                                                         const std::string& root,
+                                                         const std::string& node_name);
 
 // Returns the last value of --NAME=VALUE, --NAME VALUE or k3s's --kubelet-arg NAME=VALUE, or "".
 [[nodiscard]] std::string flag_value(const std::vector<std::string>& arguments,

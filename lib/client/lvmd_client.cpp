@@ -257,15 +257,18 @@ class LvmdClient final : public VolumeService {
 
   Status watch(const CapacityCallback& callback) override {
     // The stream ends when lvmd is replaced, so its features are read once for each stream.
-    std::optional<Result<std::set<std::string>>> known;
+    std::optional<Result<v1::NodeStatus>> known;
     const Status ended = lvmd_.watch_stream<proto::WatchResponse>(
         [&](grpc::ClientContext& context) { return groups_->Watch(&context, proto::Empty{}); },
         [&](const proto::WatchResponse& state, grpc::ClientContext& context) {
-          if (!known) known = features();
+          if (!known) known = node_status();
           // The next message may be hours away, but the caller repeats a failed watch.
           if (!*known) return context.TryCancel();
           Capacity capacity = to_capacity(state);
-          capacity.features = **known;
+          const v1::NodeStatus& node = **known;
+          capacity.features = {node.features().begin(), node.features().end()};
+          if (offers_moves_ && node.moves()) capacity.features.emplace(kMovesFeature);
+          capacity.node_name = node.node_name();
           callback(capacity);
         });
     return known && !*known ? std::unexpected(known->error()) : ended;
@@ -284,14 +287,11 @@ class LvmdClient final : public VolumeService {
     return {};
   }
 
-  Result<std::set<std::string>> features() {
-    const auto node = lvmd_.call(*lvmd_.stub<v1::StatusService>(),
-                                 &v1::StatusService::Stub::GetStatus, v1::GetStatusRequest{});
-    if (!node && node.error().code == Code::kUnimplemented) return std::set<std::string>{};
-    RETURN_IF_ERROR(node);
-    std::set<std::string> names{node->features().begin(), node->features().end()};
-    if (offers_moves_ && node->moves()) names.emplace(kMovesFeature);
-    return names;
+  Result<v1::NodeStatus> node_status() {
+    auto node = lvmd_.call(*lvmd_.stub<v1::StatusService>(), &v1::StatusService::Stub::GetStatus,
+                           v1::GetStatusRequest{});
+    if (!node && node.error().code == Code::kUnimplemented) return v1::NodeStatus{};
+    return node;
   }
 
   // Returns nullopt if lvmd has no OwnerService.

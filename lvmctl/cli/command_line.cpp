@@ -12,6 +12,7 @@
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmctl/doctor/doctor.hpp"
 #include "lvmctl/host/host_config.hpp"
+#include "lvmctl/volumes/trim.hpp"
 
 namespace lvmd::cli {
 namespace {
@@ -101,8 +102,13 @@ CommandLine::CommandLine() {
 void CommandLine::add_host_commands() {
   command(app_, "status", "show health, space and running jobs", &show_status, watch_)
       .add_flag("-w,--watch", watch_, "show each change until Ctrl-C");
-  command(app_, "doctor", "check the host, and print a remedy for each finding", &doctor, bundle_)
-      .add_option("--bundle", bundle_, "also write an archive for a bug report")
+  command(app_, "trim", "return the space of deleted files to the thin pools", &trim);
+  CLI::App& check = command(app_, "doctor", "check the host, and print a remedy for each finding",
+                            &doctor, bundle_, objects_);
+  check
+      .add_option("--objects", objects_, "also check StorageClasses and PersistentVolumes in JSON")
+      ->type_name("FILE");
+  check.add_option("--bundle", bundle_, "also write an archive for a bug report")
       ->type_name("FILE")
       ->expected(0, 1)
       ->default_str("lvmd-bundle.tar.gz");

@@ -44,6 +44,7 @@ class CommandLine {
 
   bool watch_ = false;
   std::string bundle_;
+  std::string objects_;
   std::string shell_;
   std::string listed_class_;
   std::string volume_;

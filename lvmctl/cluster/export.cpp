@@ -36,8 +36,7 @@ Result<HostConfig::Csi> export_target(const std::string& node, const std::string
                                       const std::optional<HostConfig>& config) {
   HostConfig::Csi csi = config && config->csi ? *config->csi : HostConfig::Csi{};
   if (!node.empty()) csi.node_name = node;
-  if (csi.node_name.empty())
-    for (const char c : host_name()) csi.node_name += static_cast<char>(std::tolower(c));
+  if (csi.node_name.empty()) csi.node_name = node_name_or_host();
   if (!is_object_name(csi.node_name))
     return fail(Code::kInvalidArgument,
                 "\"{}\" is not the name of a Node: pass --node with one from `kubectl get nodes`",

@@ -12,10 +12,10 @@
 
 #include "lib/base/run_program.hpp"
 #include "lib/base/split.hpp"
-#include "lib/base/this_process.hpp"
 #include "lib/cli/terminal.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmctl/doctor/bundle.hpp"
+#include "lvmctl/doctor/objects.hpp"
 #include "lvmctl/host/host_config.hpp"
 #include "lvmctl/volumes/features.hpp"
 #include "lvmctl/volumes/usage.hpp"
@@ -230,34 +230,44 @@ void check_existing_volumes(Report& report, const HostConfig::Csi& csi) {
                  fmt::format("copy its data to a claim with one of {}", fs_types::names()));
 }
 
+// kubelet tells the reconciler's pod the name of its Node, wherever that name has come from.
+std::string node_name_of_reconciler(const HostConfig& config) {
+  std::error_code error;
+  for (const auto& process : std::filesystem::directory_iterator{"/proc", error}) {
+    const std::string path = process.path();
+    if (first_line(path + "/comm") == "lvmd-reconciler" &&
+        is_same_path(path + "/root" + config.socket_path, config.socket_path))
+      return flag_value(split(read_text(path + "/environ"), '\0'), "NODE_NAME");
+  }
+  return {};
+}
+
 std::string check_kubelet(Report& report, const HostConfig& config) {
-  const Kubelet kubelet = find_kubelet();
+  Kubelet kubelet = find_kubelet();
+  if (std::string name = node_name_of_reconciler(config); !name.empty())
+    kubelet.node_name = std::move(name);
   if (!kubelet.is_found && !config.csi) return "this host is not a Kubernetes node";
   const HostConfig::Csi csi = config.csi.value_or(HostConfig::Csi{});
   if (!config.csi)
-    report.warn("lvmd does not serve the kubelet of this host",
-                fmt::format("add `csi: {{kubelet-root: {}}}` to lvmd.yaml, and run `lvmctl setup`",
-                            kubelet.root));
+    report.warn(
+        "lvmd does not serve the kubelet of this host",
+        fmt::format(
+            "add `csi: {{kubelet-root: {}}}` to lvmd.yaml, and run `systemctl restart lvmd`",
+            kubelet.root));
   else if (!kubelet.is_found && !exists(csi.kubelet_root + "/pods"))
     report.warn("no kubelet has used " + csi.kubelet_root,
                 "start kubelet, or correct csi.kubelet-root in lvmd.yaml");
-  else if (kubelet.is_found && !is_same_path(kubelet.root, csi.kubelet_root))
-    report.error(fmt::format("kubelet uses {}, but lvmd serves {}", kubelet.root, csi.kubelet_root),
-                 "correct csi.kubelet-root in lvmd.yaml, and run `lvmctl doctor` again");
-  else if (unit_property("lvmd-csi.socket", "ActiveState") != "active")
-    report.warn("lvmd-csi.socket is not active, so kubelet cannot reach lvmd",
-                "run `lvmctl setup`");
-  else if (!exists(fmt::format("{}/plugins_registry/lvmd-{}-reg.sock", csi.kubelet_root,
+  else if (unit_property("lvmd.service", "ActiveState") == "active" && !is_service_foreign() &&
+           !exists(fmt::format("{}/plugins_registry/lvmd-{}-reg.sock", csi.kubelet_root,
                                csi.driver_name)))
-    report.error(fmt::format("lvmd's socket is missing from {}/plugins_registry: it was deleted, "
-                             "or a later mount hides it",
+    report.error(fmt::format("lvmd's socket is missing from {}/plugins_registry: it was deleted, a "
+                             "later mount hides it, or lvmd.yaml has changed",
                              csi.kubelet_root),
                  "run `systemctl restart lvmd`");
-  const std::string name = csi.node_name.empty() ? host_name() : csi.node_name;
-  if (!kubelet.node_name.empty() && ::strcasecmp(kubelet.node_name.c_str(), name.c_str()) != 0)
-    report.error(
-        fmt::format("kubelet calls this node {}, but lvmd calls it {}", kubelet.node_name, name),
-        fmt::format("set csi.node-name in lvmd.yaml to {}", kubelet.node_name));
+  if (config.csi)
+    for (const auto& [message, remedy] :
+         compare_with_kubelet(kubelet, csi.kubelet_root, csi.node_name))
+      report.error(message, remedy);
   check_existing_volumes(report, csi);
   return "its directory is " + csi.kubelet_root;
 }
@@ -321,7 +331,19 @@ std::string check_daemon(Report& report, const GlobalOptions& global) {
   return fmt::format("version {} is running and healthy", node->version());
 }
 
-Report examine_host(const GlobalOptions& global) {
+std::string check_objects(Report& report, const HostConfig& config, const std::string& file) {
+  const Json list = Json::parse(read_text(file), nullptr, /*allow_exceptions=*/false);
+  const auto problems = problems_of_objects(list, config);
+  if (!problems) {
+    report.error(fmt::format("{} {}", file, problems.error().message),
+                 "write it with `kubectl get storageclasses,persistentvolumes -o json`");
+    return {};
+  }
+  for (const auto& [message, remedy] : *problems) report.error(message, remedy);
+  return "lvmd can serve TopoLVM's StorageClasses and PersistentVolumes in " + file;
+}
+
+Report examine_host(const GlobalOptions& global, const std::string& objects) {
   const HostConfig config =
       read_config(global.config_path).value_or(std::nullopt).value_or(HostConfig{});
   Report report;
@@ -343,16 +365,18 @@ Report examine_host(const GlobalOptions& global) {
     if (exists(global.config_path))
       report.examine("kubelet", [&](Report& r) { return check_kubelet(r, config); });
   }
+  if (!objects.empty())
+    report.examine("cluster", [&](Report& r) { return check_objects(r, config, objects); });
   report.examine("lvmd", [&](Report& r) { return check_daemon(r, global); });
   return report;
 }
 
 }  // namespace
 
-Status doctor(const GlobalOptions& global, const std::string& bundle) {
+Status doctor(const GlobalOptions& global, const std::string& bundle, const std::string& objects) {
   constexpr std::array kLevels{std::pair{"ok", Color::kGreen}, std::pair{"warning", Color::kYellow},
                                std::pair{"error", Color::kRed}};
-  const Report report = examine_host(global);
+  const Report report = examine_host(global, objects);
   Json findings = Json::array();
   std::string text;
   for (const Finding& finding : report.findings()) {

@@ -10,7 +10,9 @@ namespace lvmd::cli {
 
 // An error without a message only sets the exit code: the output already shows the problem.
 [[nodiscard]] Status show_status(const GlobalOptions& global, bool watch);
-// Also writes an archive to the path `bundle` unless that is empty.
-[[nodiscard]] Status doctor(const GlobalOptions& global, const std::string& bundle);
+// Also writes an archive to the path `bundle` unless that is empty. `objects` is empty, or
+// a file for problems_of_objects().
+[[nodiscard]] Status doctor(const GlobalOptions& global, const std::string& bundle,
+                            const std::string& objects);
 
 }  // namespace lvmd::cli

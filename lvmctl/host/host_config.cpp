@@ -36,6 +36,12 @@ std::string text_of(const std::optional<YAML::Node>& mapping, const char* key,
   return value && !value->Scalar().empty() ? value->Scalar() : otherwise;
 }
 
+std::vector<YAML::Node> items_of(const std::optional<YAML::Node>& mapping, const char* key) {
+  const auto list = member(mapping, key);
+  if (!list || !list->IsSequence()) return {};
+  return {list->begin(), list->end()};
+}
+
 HostConfig config_of(const YAML::Node& document) {
   HostConfig config;
   config.socket_path = text_of(document, "socket-name", config.socket_path);
@@ -45,11 +51,15 @@ HostConfig config_of(const YAML::Node& document) {
     config.csi = {.driver_name = text_of(csi, "driver-name", defaults.driver_name),
                   .kubelet_root = text_of(csi, "kubelet-root", defaults.kubelet_root),
                   .node_name = text_of(csi, "node-name")};
+    for (const YAML::Node& option : items_of(csi, "extra-mount-options"))
+      config.csi->extra_mount_options.push_back(option.Scalar());
   }
-  const auto classes = member(document, "device-classes");
-  if (!classes || !classes->IsSequence()) return config;
-  for (const auto& item : *classes) {
-    const std::optional<YAML::Node> device_class{YAML::Node{item}};
+  for (const YAML::Node& option_class : items_of(document, "lvcreate-option-classes"))
+    config.option_classes.insert(text_of(option_class, "name"));
+  for (const YAML::Node& device_class : items_of(document, "device-classes")) {
+    config.device_classes.insert(text_of(device_class, "name"));
+    if (const auto flag = member(device_class, "default"); flag && flag->as<bool>(false))
+      config.device_classes.emplace();
     auto& pools = config.volume_groups[text_of(device_class, "volume-group")];
     const std::string pool = text_of(member(device_class, "thin-pool"), "name");
     if (text_of(device_class, "type") == "thin" && std::ranges::count(pools, pool) == 0)

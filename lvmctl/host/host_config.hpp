@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,11 +18,15 @@ struct HostConfig {
     std::string driver_name = "topolvm.io";
     std::string kubelet_root = kDefaultKubeletRoot;
     std::string node_name;
+    std::vector<std::string> extra_mount_options{};
   };
 
   std::string socket_path = "/run/topolvm/lvmd.sock";
   // The volume groups of the device classes, each with its thin pools.
   std::map<std::string, std::vector<std::string>> volume_groups;
+  // The names of the device classes, with "" if one is the default, and of the option classes.
+  std::set<std::string> device_classes;
+  std::set<std::string> option_classes;
   std::optional<Csi> csi;
   // Empty for the default.
   std::string restic;

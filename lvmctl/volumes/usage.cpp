@@ -50,12 +50,12 @@ dev_t top_device(const v1::VolumeStatus& volume) {
   return volume.encrypted() ? holder_or_self(own) : own;
 }
 
+}  // namespace
+
 std::vector<Mount> mounts_in(const Mounts& mounts, const v1::VolumeStatus& volume) {
   const auto found = mounts.find(top_device(volume));
   return volume.dev_major() == 0 || found == mounts.end() ? std::vector<Mount>{} : found->second;
 }
-
-}  // namespace
 
 Result<Mounts> read_mounts() {
   const UniqueC<libmnt_table, &mnt_unref_table> mount_table{
@@ -75,13 +75,14 @@ Result<Mounts> read_mounts() {
     const bool is_forced_read_only =
         begins(::mnt_fs_get_vfs_options(fs), "rw") && begins(::mnt_fs_get_fs_options(fs), "ro");
     const bool is_published = target.contains("/volumeDevices/publish/");
+    const auto id = static_cast<std::uint64_t>(::mnt_fs_get_id(fs));
     struct stat status{};
     if ((is_device || is_published) &&
         ::stat(is_published ? target.c_str() : source, &status) == 0 && S_ISBLK(status.st_mode))
       mounts[status.st_rdev].push_back(
-          {target, is_published ? "" : ::mnt_fs_get_fstype(fs), is_forced_read_only});
+          {target, is_published ? "" : ::mnt_fs_get_fstype(fs), is_forced_read_only, id});
     else if (is_device)
-      mounts[::mnt_fs_get_devno(fs)].push_back({target, ::mnt_fs_get_fstype(fs)});
+      mounts[::mnt_fs_get_devno(fs)].push_back({target, ::mnt_fs_get_fstype(fs), false, id});
   }
   return mounts;
 }

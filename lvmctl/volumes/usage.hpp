@@ -22,12 +22,17 @@ struct Mount {
   std::string fs_type;
   // The file system is read-only, although the mount is not.
   bool is_forced_read_only = false;
+  // The first field of /proc/self/mountinfo.
+  std::uint64_t id = 0;
 };
 
 // The mounts of this process's mount namespace by device number, in the order of their creation.
 using Mounts = std::map<dev_t, std::vector<Mount>>;
 
 [[nodiscard]] Result<Mounts> read_mounts();
+
+// Returns the mounts of the volume, or of its plaintext if it is encrypted.
+[[nodiscard]] std::vector<Mount> mounts_in(const Mounts& mounts, const v1::VolumeStatus& volume);
 
 // Reads the mount table, and returns the mounts of one volume.
 [[nodiscard]] Result<std::vector<Mount>> mounts_of(const v1::VolumeStatus& volume);

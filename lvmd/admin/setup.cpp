@@ -17,14 +17,10 @@ namespace lvmd::admin {
 namespace {
 
 ServiceState read_service(bool has_config) {
-  ServiceState state{.has_config = has_config,
-                     .has_drop_in = cli::exists(kCsiDropIn),
-                     .program = cli::lvmd_program()};
-  for (const char* const unit : {kService, kCsiSocket}) {
-    if (cli::unit_property(unit, "ActiveState") == "active") state.active_units.insert(unit);
-    if (cli::unit_property(unit, "UnitFileState") == "enabled") state.enabled_units.insert(unit);
-  }
-  return state;
+  return {.has_config = has_config,
+          .is_active = cli::unit_property(kService, "ActiveState") == "active",
+          .is_enabled = cli::unit_property(kService, "UnitFileState") == "enabled",
+          .program = cli::lvmd_program()};
 }
 
 Status check_host(const std::string& socket_path, const Settings& settings,
@@ -34,13 +30,15 @@ Status check_host(const std::string& socket_path, const Settings& settings,
         Code::kFailedPrecondition,
         "systemd does not know lvmd's units: install the package lvmd on a host that runs systemd");
   // Starting a socket unit would take the path from the process that listens on it.
-  const auto is_taken = [&service](const std::string& unit, const std::string& path) {
-    return !service.active_units.contains(kService) &&
-           cli::unit_property(unit, "ActiveState") != "active" && cli::try_connect(path) == 0;
-  };
-  if (is_taken("lvmd.socket", socket_path) ||
-      (settings.csi && is_taken(kCsiSocket, settings.csi->socket_path())) ||
-      cli::is_service_foreign())
+  const bool is_taken = !service.is_active &&
+                        cli::unit_property("lvmd.socket", "ActiveState") != "active" &&
+                        cli::try_connect(socket_path) == 0;
+  // TopoLVM's node plugin may have lvmd embedded, and then has only this socket.
+  const bool has_plugin =
+      !service.is_active && settings.csi &&
+      cli::try_connect(fmt::format("{}/plugins/{}/node/csi-topolvm.sock",
+                                   settings.csi->kubelet_root, settings.csi->driver_name)) == 0;
+  if (is_taken || has_plugin || cli::is_service_foreign())
     return fail(Code::kFailedPrecondition,
                 "TopoLVM is installed on this host: run `lvmctl doctor`, and follow the migration "
                 "guide of lvmd's manual");
@@ -63,7 +61,8 @@ Status check_file_size(const std::string& option) {
               kLoopFile);
 }
 
-Status wait_until_healthy(const std::string& socket_path, const std::string& volume_group) {
+Result<v1::NodeStatus> wait_until_healthy(const std::string& socket_path,
+                                          const std::string& volume_group) {
   ASSIGN_OR_RETURN(const auto state, read_state({volume_group}));
   // lvmd needs a moment to notice a new disk.
   const auto disks = std::ssize(state.group.physical_volumes);
@@ -82,7 +81,7 @@ Status wait_until_healthy(const std::string& socket_path, const std::string& vol
       return fail(Code::kFailedPrecondition,
                   "the running lvmd does not know volume group {}: run `systemctl reload lvmd`",
                   volume_group);
-    if (group->healthy() && group->disks_size() >= disks) return {};
+    if (group->healthy() && group->disks_size() >= disks) return *node;
     if (std::chrono::steady_clock::now() > deadline)
       return fail(Code::kUnavailable, "lvmd cannot use volume group {} yet: {}", volume_group,
                   group->message());
@@ -90,11 +89,27 @@ Status wait_until_healthy(const std::string& socket_path, const std::string& vol
 }
 
 void warn_of_options(const cli::SetupOptions& options, const cli::Kubelet& kubelet,
-                     bool has_config) {
+                     const Settings& settings) {
   if (options.kubernetes && !kubelet.is_found && options.kubelet_root.empty())
     cli::note("warning: found no kubelet, so its directory is assumed to be " + kubelet.root);
-  if (!has_config && !options.kubernetes && kubelet.is_found)
+  if (!settings.csi && kubelet.is_found)
     cli::note("warning: this host has a kubelet, which lvmd serves only if you add --kubernetes");
+}
+
+// Returns what keeps a healthy lvmd from providing volumes of the group.
+std::vector<std::string> obstacles_of(const v1::NodeStatus& node, const Settings& settings,
+                                      const cli::Kubelet& kubelet) {
+  std::vector<std::string> found;
+  for (const v1::DeviceClassStatus& each : node.device_classes())
+    if (each.volume_group() == settings.volume_group && each.available_bytes() == 0)
+      found.push_back(fmt::format(
+          "the class {} offers no space: {}", each.name(),
+          each.problem().empty() ? "add a --disk, or lower its spare-gb" : each.problem()));
+  if (!settings.csi) return found;
+  for (const auto& [message, remedy] :
+       cli::compare_with_kubelet(kubelet, settings.csi->kubelet_root, settings.csi->node_name))
+    found.push_back(fmt::format("{}: {}", message, remedy));
+  return found;
 }
 
 }  // namespace
@@ -109,7 +124,7 @@ Status setup(const cli::GlobalOptions& global, const cli::PlanOptions& plan,
   const config::Config config = existing.value_or(config::Config{});
   const cli::Kubelet kubelet = cli::find_kubelet();
   ASSIGN_OR_RETURN(const auto settings, plan_settings(options, existing, kubelet));
-  warn_of_options(options, kubelet, existing.has_value());
+  warn_of_options(options, kubelet, settings);
   const ServiceState service = read_service(existing.has_value());
   RETURN_IF_ERROR(check_host(config.socket_path, settings, service));
   if (!options.loop_size.empty()) RETURN_IF_ERROR(check_file_size(options.loop_size));
@@ -134,19 +149,22 @@ Status setup(const cli::GlobalOptions& global, const cli::PlanOptions& plan,
     std::erase(request.array_ids[disk] = cli::new_uuid(), '-');
   const auto planner = [&](const GroupState& state) -> Result<Steps> {
     ASSIGN_OR_RETURN(auto storage, plan_storage(state, request));
-    std::ranges::move(plan_service(service, settings, storage.group.size()),
-                      std::back_inserter(storage.steps));
+    std::ranges::move(plan_service(service, settings, storage), std::back_inserter(storage.steps));
     return std::move(storage.steps);
   };
   ASSIGN_OR_RETURN(const auto steps, run_job(plan, {query, planner}));
   if (plan.dry_run) return {};
-  RETURN_IF_ERROR(wait_until_healthy(config.socket_path, settings.volume_group));
+  ASSIGN_OR_RETURN(const auto node, wait_until_healthy(config.socket_path, settings.volume_group));
+  const std::vector<std::string> obstacles = obstacles_of(node, settings, kubelet);
+  for (const std::string& obstacle : obstacles) cli::note("warning: " + obstacle);
   if (is_structured(plan.format)) return {};
-  cli::print("lvmd is ready. `lvmctl status` shows its space.\n");
-  if (steps != 0 && !options.disks.empty())
-    cli::print(
-        fmt::format("If the disks have held data before, run `lvmd erase-free-space {}` once.\n",
-                    settings.volume_group));
+  cli::print(obstacles.empty() ? "lvmd is ready. `lvmctl status` shows its space.\n"
+                               : "lvmd runs, but see the warnings above.\n");
+  const bool has_new_space = !existing || (steps != 0 && !options.disks.empty());
+  if (has_new_space && options.loop_size.empty())
+    cli::print(fmt::format(
+        "If the free space has held data before, run `lvmd erase-free-space {}` once.\n",
+        settings.volume_group));
   return {};
 }
 

@@ -6,34 +6,23 @@
 #include "lib/base/this_process.hpp"
 
 namespace lvmd::csi_node {
-namespace {
-
-// kubelet's default for the name of its node.
-std::string lower_case_host_name() {
-  std::string name = host_name();
-  for (char& c : name)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return name;
-}
-
-}  // namespace
 
 void NodeName::refresh() {
   const std::scoped_lock lock{mutex_};
-  registered_ = lower_case_host_name();
+  registered_ = node_name_or_host();
 }
 
 std::string NodeName::get() {
   if (!configured_.empty()) return configured_;
   static_cast<void>(check_unchanged());
   const std::scoped_lock lock{mutex_};
-  if (registered_.empty()) registered_ = lower_case_host_name();
+  if (registered_.empty()) registered_ = node_name_or_host();
   return registered_;
 }
 
 std::string NodeName::check_unchanged() const {
   const std::scoped_lock lock{mutex_};
-  const std::string now = lower_case_host_name();
+  const std::string now = node_name_or_host();
   if (!configured_.empty() || registered_.empty() || now == registered_) return {};
   std::string warning = fmt::format(
       "the host's name has changed to {} since kubelet registered lvmd on node {}: set "

@@ -63,7 +63,7 @@ int release_all(const filesystem::KubeletRoot& kubelet, const std::string& socke
   if (*served) {
     fmt::print(stderr,
                "lvmd still serves kubelet at {}, and kubelet relies on the staging mounts: "
-               "first run `systemctl stop lvmd.service lvmd.socket lvmd-csi.socket`\n",
+               "first run `systemctl stop lvmd.service lvmd.socket lvmd-ro.socket`\n",
                socket);
     return 1;
   }

@@ -93,13 +93,6 @@ int check_config(const std::string& path) {
                  "lvmd-reconciler). lvmd creates this socket itself, so connections fail "
                  "while lvmd restarts, because {}\n",
                  path, socket, *problem);
-  if (config.csi)
-    if (const auto problem =
-            problem_with(lvmd::supervisor::kCsiSocketUnit,
-                         {config.csi->socket_path(), config.csi->registration_socket_path()})) {
-      fmt::print(stderr, "{}: csi: the socket paths do not match: {}\n", path, *problem);
-      return 1;
-    }
   fmt::print("{}: ok\n", path);
   return 0;
 }

@@ -1,7 +1,6 @@
 #include "lvmd/supervisor/listening_sockets.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -83,24 +82,14 @@ Status make_directories(const SocketSpec& spec) {
   return error ? fail_errno(error.value(), directory.string()) : Status{};
 }
 
-// Fails if systemd passed no socket for a spec with a unit. Warns about sockets without a spec.
-Status check_passed(const std::map<std::string, UniqueFd>& passed,
+void warn_of_unused(const std::map<std::string, UniqueFd>& passed,
                     std::span<const SocketSpec> specs) {
-  if (passed.empty()) return {};
-  const auto paths = std::views::keys(passed);
-  for (const SocketSpec& spec : specs)
-    if (!spec.unit.empty() && !passed.contains(spec.path))
-      return fail(Code::kFailedPrecondition,
-                  "{} is {}, but systemd listens on {}: enable {} and use the same paths in that "
-                  "unit and in lvmd.yaml",
-                  spec.key, spec.path, fmt::join(paths, ", "), spec.unit);
-  for (const std::string& path : paths)
+  for (const std::string& path : std::views::keys(passed))
     if (std::ranges::find(specs, path, &SocketSpec::path) == specs.end())
       log::warning(
           fmt::format("systemd listens on {}, which lvmd.yaml does not use, so clients of that "
                       "socket get no response: run `lvmd check-config` to see what to change",
                       path));
-  return {};
 }
 
 }  // namespace
@@ -126,17 +115,10 @@ Result<UniqueFd> listen_on(const SocketSpec& spec) {
 
 Result<std::vector<UniqueFd>> open_listening_sockets(std::span<const SocketSpec> specs) {
   ASSIGN_OR_RETURN(auto passed, systemd_sockets());
-  RETURN_IF_ERROR(check_passed(passed, specs));
+  warn_of_unused(passed, specs);
   std::vector<UniqueFd> sockets;
   for (const SocketSpec& spec : specs) {
     const auto found = passed.find(spec.path);
-    // systemd does not notice that its file was deleted [P-COND-5]. While the file leads to a
-    // listener, listen_on() fails and changes nothing.
-    if (found != passed.end() && !spec.unit.empty())
-      if (auto own = listen_on(spec)) {
-        log::notice(fmt::format("created the socket {} again, because it was deleted", spec.path));
-        found->second = *std::move(own);
-      }
     ASSIGN_OR_RETURN(auto socket, found != passed.end() ? Result<UniqueFd>{std::move(found->second)}
                                                         : listen_on(spec));
     sockets.push_back(std::move(socket));

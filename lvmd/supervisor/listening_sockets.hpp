@@ -20,8 +20,6 @@ struct SocketSpec {
   std::string path;
   // The Unix group that may connect. If unset, only root may connect.
   std::optional<gid_t> group;
-  // The systemd unit that must provide this socket. Empty if lvmd may create the socket itself.
-  std::string unit{};
   // The mode for missing parent directories. If 0, lvmd does not create them.
   mode_t directory_mode = 0;
 };
@@ -31,8 +29,7 @@ struct SocketSpec {
 [[nodiscard]] Result<UniqueFd> listen_on(const SocketSpec& spec);
 
 // Returns one socket per spec, in order. Uses the socket that systemd passed for the path
-// (LISTEN_FDS), or else calls listen_on(). Returns FailedPrecondition if systemd passed sockets,
-// but none for a spec that has a `unit`. Logs a warning about unexpected sockets. Call it once.
+// (LISTEN_FDS), or else calls listen_on(). Logs a warning about unexpected sockets. Call it once.
 [[nodiscard]] Result<std::vector<UniqueFd>> open_listening_sockets(
     std::span<const SocketSpec> specs);
 

@@ -83,10 +83,4 @@ std::optional<std::string> compare_with_socket_unit(const std::string& unit,
       unit, fmt::join(paths, " and "), fmt::join(needed, "\nListenStream="));
 }
 
-bool is_unit_active(const std::string& unit) {
-  const Bus bus = open_bus();
-  const std::string path = bus ? load_unit(bus.get(), unit) : "";
-  return !path.empty() && has_state(bus.get(), path, "ActiveState", "active");
-}
-
 }  // namespace lvmd::supervisor

@@ -7,8 +7,6 @@
 
 namespace lvmd::supervisor {
 
-inline constexpr const char* kCsiSocketUnit = "lvmd-csi.socket";
-
 // Returns the paths on which a systemd socket unit is configured to listen. Returns nullopt if the
 // unit does not exist or systemd is not running. Blocks for at most a few seconds.
 [[nodiscard]] std::optional<std::vector<std::string>> paths_of_socket_unit(const std::string& unit);
@@ -18,8 +16,5 @@ inline constexpr const char* kCsiSocketUnit = "lvmd-csi.socket";
 [[nodiscard]] std::optional<std::string> compare_with_socket_unit(
     const std::string& unit, const std::vector<std::string>& needed,
     const std::vector<std::string>& paths);
-
-// Returns false also if systemd is not running. Blocks for at most a few seconds.
-[[nodiscard]] bool is_unit_active(const std::string& unit);
 
 }  // namespace lvmd::supervisor

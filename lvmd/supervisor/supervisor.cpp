@@ -31,7 +31,6 @@
 #include "lvmd/supervisor/metrics_listener.hpp"
 #include "lvmd/supervisor/module.hpp"
 #include "lvmd/supervisor/process_supervisor.hpp"
-#include "lvmd/supervisor/socket_unit.hpp"
 #include "lvmd/supervisor/systemd_notify.hpp"
 
 namespace lvmd::supervisor {
@@ -84,21 +83,17 @@ void describe_socket(internal::ServerSetup& setup, internal::ListeningSocket::Ki
     if (group) socket.add_group_ids(*group);
 }
 
-// Returns the gRPC sockets in the order in which prepare() adds them to the setup.
+// Returns lvmd's own gRPC sockets in the order in which prepare() adds them to the setup.
 std::vector<SocketSpec> socket_specs(const config::Config& config, std::optional<gid_t> full_group,
                                      std::optional<gid_t> read_only_group) {
-  std::vector<SocketSpec> specs{
-      {.path = config.socket_path, .group = full_group, .directory_mode = 0755},
-      {.path = config.read_only_socket_path(), .group = read_only_group}};
-  if (!config.csi) return specs;
-  for (const std::string& path :
-       {config.csi->socket_path(), config.csi->registration_socket_path()})
-    specs.push_back({.key = "the path of a CSI socket",
-                     .path = path,
-                     .group = std::nullopt,
-                     .unit = kCsiSocketUnit,
-                     .directory_mode = 0750});
-  return specs;
+  return {{.path = config.socket_path, .group = full_group, .directory_mode = 0755},
+          {.path = config.read_only_socket_path(), .group = read_only_group}};
+}
+
+// No socket unit provides these, because SELinux on RHEL forbids systemd to create them [P-CSI-2].
+std::vector<std::string> csi_socket_paths(const config::Config& config) {
+  if (!config.csi) return {};
+  return {config.csi->socket_path(), config.csi->registration_socket_path()};
 }
 
 void describe_csi(internal::ServerSetup& setup, const config::CsiSettings& csi) {
@@ -131,6 +126,13 @@ Result<ServerSpec> prepare(const StartupConfig& start) {
   RETURN_IF_ERROR(make_directory(kStateDirectory, 0700));
   ASSIGN_OR_RETURN(auto sockets,
                    open_listening_sockets(socket_specs(config, full_group, read_only_group)));
+  for (const std::string& path : csi_socket_paths(config)) {
+    ASSIGN_OR_RETURN(auto socket, listen_on({.key = "the path of a CSI socket",
+                                             .path = path,
+                                             .group = std::nullopt,
+                                             .directory_mode = 0750}));
+    sockets.push_back(std::move(socket));
+  }
 
   internal::ServerSetup setup;
   describe_socket(setup, internal::ListeningSocket::FULL, config.socket_path, {full_group});
@@ -227,20 +229,19 @@ class Loop {
     stopping_ = true;
     stop_begun_ = idle_since_ = Clock::now();
     notify_stopping();
+    // kubelet unregisters the driver when its socket disappears.
+    for (const std::string& path : csi_socket_paths(config_)) ::unlink(path.c_str());
     supervisor_.stop();
   }
 
   // systemd restarts lvmd after a failure, and the next start creates the sockets [P-COND-5].
   // The check needs no timer, because the pings of the children wake the loop.
   void check_csi_sockets() {
-    if (!config_.csi || stopping_ || Clock::now() < socket_check_) return;
+    // Only systemd sets a watchdog. Without it, nothing would start lvmd again.
+    if (!watchdog_ || stopping_ || Clock::now() < socket_check_) return;
     socket_check_ = Clock::now() + kSocketCheckInterval;
     const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
-    const bool had_sockets =
-        std::exchange(has_sockets_, exists(config_.csi->socket_path()) &&
-                                        exists(config_.csi->registration_socket_path()));
-    // A stop of the unit deletes the sockets on purpose.
-    if (!had_sockets || has_sockets_ || !is_unit_active(kCsiSocketUnit)) return;
+    if (std::ranges::all_of(csi_socket_paths(config_), exists)) return;
     exit_status_ = fail(Code::kUnavailable,
                         "a CSI socket in {} was deleted: exiting so that lvmd can be restarted",
                         config_.csi->kubelet_root);
@@ -334,7 +335,6 @@ class Loop {
   std::vector<std::string> waited_for_;
   Status exit_status_;
   Clock::time_point socket_check_{};
-  bool has_sockets_ = false;
   bool announced_ = false;
   bool reloading_ = false;
   bool stopping_ = false;

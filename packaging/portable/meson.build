@@ -37,9 +37,9 @@ configure_file(
   output: '@PLAINNAME@',
   copy: true,
   install: true,
-  install_dir: libexecdir,
+  install_dir: get_option('prefix') / 'lib/lvmd',
 )
 prometheus_dep = declare_dependency(
   dependencies: prometheus_dep,
-  link_args: '-Wl,-rpath,' + libexecdir,
+  link_args: '-Wl,-rpath,' + get_option('prefix') / 'lib/lvmd',
 )

@@ -25,7 +25,7 @@ rm -r %{buildroot}/usr/share/initramfs-tools %{buildroot}/usr/share/lintian
 rm %{buildroot}/usr/share/doc/lvmd/changelog.gz %{buildroot}/usr/share/doc/lvmd/copyright
 install -D -m 644 %{_sourcedir}/LICENSE %{buildroot}/usr/share/licenses/lvmd/LICENSE
 # Only Debian has ".1" at the end of these names.
-for program in %{buildroot}/usr/lib/lvmd/lvmd-* %{buildroot}/usr/sbin/lvmd; do
+for program in %{buildroot}/usr/libexec/lvmd/lvmd-* %{buildroot}/usr/sbin/lvmd; do
   for library in $(patchelf --print-needed $program | grep '^libdevmapper'); do
     patchelf --replace-needed $library ${library%%.1} $program
   done
@@ -33,7 +33,7 @@ done
 
 %pre
 # rpm would replace the files of TopoLVM's lvmd without asking. Those of `meson install` may go.
-if [ $1 = 1 ] && [ ! -e /usr/lib/lvmd/lvmd-server ]; then
+if [ $1 = 1 ] && [ ! -e /usr/libexec/lvmd/lvmd-server ] && [ ! -e /usr/lib/lvmd/lvmd-server ]; then
   for file in /usr/lib/systemd/system/lvmd.service /usr/sbin/lvmd; do
     [ -e $file ] || continue
     echo "$file belongs to another program: move its unit to /etc/systemd/system, and its binary to /opt/sbin" >&2
@@ -42,10 +42,10 @@ if [ $1 = 1 ] && [ ! -e /usr/lib/lvmd/lvmd-server ]; then
 fi
 
 %post
-if [ $1 = 1 ]; then /usr/lib/lvmd/host-setup installed; else /usr/lib/lvmd/host-setup upgraded; fi
+if [ $1 = 1 ]; then /usr/libexec/lvmd/host-setup installed; else /usr/libexec/lvmd/host-setup upgraded; fi
 
 %preun
-if [ $1 = 0 ]; then /usr/lib/lvmd/host-setup removing; fi
+if [ $1 = 0 ]; then /usr/libexec/lvmd/host-setup removing; fi
 
 %postun
 if [ $1 = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
@@ -58,6 +58,7 @@ if [ $1 = 0 ] && [ -d /run/systemd/system ]; then systemctl daemon-reload || tru
 /usr/sbin/lvmd
 /usr/sbin/mount.lvmd
 /usr/lib/lvmd
+/usr/libexec/lvmd
 /usr/lib/dracut/dracut.conf.d/*
 /usr/lib/systemd/system/*
 /usr/lib/sysusers.d/*

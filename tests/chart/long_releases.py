@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from tests import documents
+from tests.e2e.kubernetes_document import run_block
 from tools.package import manifests
 from tools.testbed import helm, paths
 from tools.testbed.cluster import installation
@@ -77,6 +78,9 @@ def cluster(plane: ControlPlane) -> Iterator[Cluster]:
         made.helm("uninstall", release["name"], f"--namespace={release['namespace']}")
     made.kubectl("delete", "validatingadmissionpolicies,validatingadmissionpolicybindings", "--all")
     made.kubectl("delete", "crd,csidrivers", "--all")
+    # Without a controller, no namespace can be deleted.
+    made.kubectl("annotate", "--overwrite", "namespaces", "--selector=app.kubernetes.io/part-of=lvmd",
+                 "meta.helm.sh/release-name=lvmd", "meta.helm.sh/release-namespace=lvmd-system")
 
 
 @pytest.fixture
@@ -229,6 +233,36 @@ def test_a_migration_from_topolvm(cluster: Cluster) -> None:
     assert "topology.topolvm.io/node" in json.dumps(cluster.reconciler()["affinity"])
     cluster.uninstall()
     assert cluster.lasting() == before
+
+
+@pytest.mark.usefixtures("topolvm")
+def test_the_guide_ends_the_release_of_topolvm(cluster: Cluster, tmp_path: Path) -> None:
+    def follow(name: str) -> None:
+        script = documents.block(name).replace("topolvm-system", "storage")
+        done = run_block(cluster.plane, script, tmp_path, RELEASE="old")
+        assert done.returncode == 0, done.stdout
+
+    classes = cluster.get("storageclasses")["items"]
+    follow("migration-forget")
+    cluster.kubectl("scale", "deployment", "--all", "--namespace=storage", "--replicas=0")
+    cluster.install(_MIGRATE, "--set=storageClasses.lvmd-thick=null,storageClasses.lvmd-thin=null")
+    before = cluster.lasting()
+    # This is what Flux does when its HelmRelease is deleted.
+    cluster.helm("uninstall", "old", "--namespace=storage", "--ignore-not-found")
+    follow("migration-remains")
+    assert cluster.get("daemonsets,deployments", "--namespace=storage")["items"] == []
+    assert (cluster.lasting(), cluster.get("storageclasses")["items"]) == (before, classes) and classes
+    cluster.kubectl("delete", "storageclasses", "--all")
+
+
+@pytest.mark.usefixtures("topolvm")
+def test_capacity_is_not_turned_off_behind_the_back_of_a_foreign_csidriver(cluster: Cluster) -> None:
+    cluster.kubectl("scale", "deployment", "--all", "--namespace=storage", "--replicas=0")
+    options = (_MIGRATE, "--set=controller.storageCapacityTracking.enabled=false")
+    with pytest.raises(helm.HelmError, match="kubectl patch csidriver") as refused:
+        cluster.install(*options)
+    cluster.kubectl(*shlex.split(str(refused.value).rpartition("kubectl ")[2].splitlines()[0]))
+    assert '"storageCapacity":false' in cluster.install(*options)
 
 
 @pytest.mark.usefixtures("topolvm")

@@ -318,17 +318,9 @@ class FormerName(PodCase):
     def setUpClass(cls) -> None:
         super().setUpClass()
         node, plane = cls.fixture.node, cls.fixture.plane
-        plugins = "/var/lib/kubelet/plugins"
         node.write("/etc/topolvm/lvmd.yaml",
                    lvmd_yaml().replace("csi: {", f"csi: {{driver-name: {_FORMER}, "))
-        node.write("/etc/systemd/system/lvmd-csi.socket.d/override.conf", (
-            f"[Socket]\nListenStream=\nListenStream={plugins}/{_FORMER}/csi.sock\n"
-            f"ListenStream={plugins}_registry/lvmd-{_FORMER}-reg.sock\n"))
-        # With the other sockets, or a call of the reconciler would start lvmd too early.
-        sockets = "lvmd-csi.socket lvmd.socket lvmd-ro.socket"
-        node.shell(f"systemctl stop lvmd.service {sockets} && systemctl daemon-reload && "
-                   "lvmd check-config /etc/topolvm/lvmd.yaml && "
-                   f"systemctl start {sockets} lvmd.service")
+        node.shell("systemctl restart lvmd.service")
         plane.kubectl("delete", "csidriver", DRIVER)
         rendered = plane.kubectl("kustomize", cls.fixture.repository / _FORMER_OVERLAY)
         plane.kubectl("apply", "--filename=-", input=rendered)

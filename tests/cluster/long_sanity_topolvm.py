@@ -13,7 +13,7 @@ from pathlib import Path
 
 from tools.testbed import paths
 from tools.testbed.cluster import topolvm
-from tools.testbed.cluster.fixture import MAKE_GROUP, lvmd_yaml
+from tools.testbed.cluster.fixture import GROUP, lvmd_yaml
 from tools.testbed.cluster.fixtures import say
 from tools.testbed.cluster.topolvm import TopolvmNode
 from tools.testbed.kube import NODE, ControlPlane
@@ -49,7 +49,7 @@ class SanityThroughTopolvm(unittest.TestCase):
         cls.machine, cls.plane = cls.enterClassContext(node_and_api(share))
         topolvm.install(cls.plane, paths.CACHE / "go")
         create_node(cls.plane)
-        cls.node = Node(cls.machine, MAKE_GROUP, _LVMD_YAML, start=False)
+        cls.node = Node(cls.machine, GROUP, _LVMD_YAML, start=False)
 
     def test_thin(self) -> None:
         """[E-PEER-1]"""

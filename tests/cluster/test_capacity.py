@@ -7,8 +7,10 @@ import pytest
 
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.claim import Claim
+from tools.testbed.cluster.fixture import lvmd_yaml
 from tools.testbed.cluster.installation import AT_ONCE, THICK, THIN, THIN_XFS
 from tools.testbed.cluster.objects import PATH
+from tools.testbed.kube import NODE
 
 from .claim_case import MIB, ClaimCase
 
@@ -40,6 +42,22 @@ class Capacity(ClaimCase):
             self.wait_until_bound(waiting)
             self.check_size(waiting)
         self.wait_for_pod(self.name)
+
+    @pytest.mark.long
+    def test_another_name_of_the_node_is_an_event_and_a_finding(self) -> None:
+        """[R-CAP-6]"""
+        node, plane = self.fixture.node, self.fixture.plane
+        uid = (plane.read(f"/api/v1/nodes/{NODE}") or {})["metadata"]["uid"]
+        node.write("/etc/topolvm/lvmd.yaml", lvmd_yaml("other"))
+        try:
+            node.shell("systemctl restart lvmd")
+            self.wait_for_event(uid, "NodeNameMismatch", "lvmd calls this node other")
+            self.assertIn(f"kubelet calls this node {NODE}, but lvmd calls it other", node.run("lvmctl doctor")[1])
+        finally:
+            node.write("/etc/topolvm/lvmd.yaml", lvmd_yaml())
+            plane.kubectl("label", "node", NODE, "topology.topolvm.io/node-")
+            node.shell("systemctl restart lvmd")
+        self.wait_until_bound(self.make_claim(AT_ONCE))
 
     def check_size(self, claim: Claim) -> None:
         self.assertEqual(claim.logical_volume()["status"]["currentSize"], _WANTED)

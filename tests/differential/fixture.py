@@ -55,7 +55,7 @@ systemd-run --quiet --service-type=exec --unit=topolvm-lvmd \
   --property=RuntimeDirectory=topolvm-peer \
   /mnt/topolvm-lvmd --config /etc/topolvm-peer/lvmd.yaml --metrics-bind-address=
 mkdir /run/differential && cd /run/differential && mkfifo calls answers
-setsid /usr/lib/lvmd/tests/diff-client <>calls 1<>answers 2>errors &
+setsid /usr/libexec/lvmd/tests/diff-client <>calls 1<>answers 2>errors &
 until [ -S /run/topolvm-peer/lvmd.sock ]; do sleep 0.1; done
 """
 _ASK = """

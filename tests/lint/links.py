@@ -28,7 +28,7 @@ _MODULES = {
 
 def programs(tree: Path) -> list[Path]:
     """The installed programs of the project, without those of the tests."""
-    directories = (tree / "usr/bin", tree / "usr/sbin", tree / "usr/lib/lvmd")
+    directories = (tree / "usr/bin", tree / "usr/sbin", tree / "usr/libexec/lvmd")
     return sorted(
         path for directory in directories if directory.is_dir() for path in directory.iterdir()
         if path.is_file() and path.read_bytes()[:4] == b"\x7fELF"

@@ -107,7 +107,7 @@ def shared() -> Iterator[AttributesHost]:
         prepared.shell(_GROUP)
         prepared.write(CONFIG, CLASSES)
         prepared.shell(f"lvmd check-config {CONFIG}")
-        prepared.shell("systemctl start lvmd.socket lvmd-ro.socket lvmd-csi.socket lvmd.service")
+        prepared.shell("systemctl start lvmd.socket lvmd-ro.socket lvmd.service")
         prepared.await_health()
         yield prepared
 

@@ -18,7 +18,7 @@ class CsiNode(TransferNode):
     """`kubelet` is the root directory in the paths of its calls."""
 
     def __init__(self, machine: Machine, group: str = GROUP, config: str = CONFIG) -> None:
-        super().__init__(machine, group + "systemctl start lvmd-csi.socket", config + "csi: {}\n")
+        super().__init__(machine, group, config + "csi: {}\n")
         self.kubelet = KUBELET
         self.await_serving()
 

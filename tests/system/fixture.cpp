@@ -70,7 +70,7 @@ void wait_for_workers() {
 // Read here, without a program: cases ask this many times a second, of an emulated processor.
 std::vector<int> pids_of(const std::string& process) {
   // comm has 15 characters at most; the whole command line names a worker's group.
-  std::string wanted = "/usr/lib/lvmd/" + process;
+  std::string wanted = "/usr/libexec/lvmd/" + process;
   std::ranges::replace(wanted, ' ', '\0');
   wanted += '\0';
   std::vector<int> pids;

@@ -75,7 +75,7 @@ def assert_journal_kept(host: PoolHost, name: str = "a") -> None:
 
 
 def serve_csi(host: PoolHost) -> None:
-    host.shell("systemctl stop lvmd; systemctl start lvmd-csi.socket")
+    host.shell("systemctl stop lvmd")
     host.reconfigure(CLASSES + "csi: {}\n")
 
 

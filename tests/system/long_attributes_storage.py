@@ -31,9 +31,9 @@ def test_limits_survive_expansion_restart_and_activation(host: AttributesHost) -
     host.shell("systemctl restart limited.slice")
     host.until(kept)
     # After a reboot the volume has another device number.
-    host.shell("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket lvmd-csi.socket; lvchange -an vg/a; "
+    host.shell("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket; lvchange -an vg/a; "
                "lvcreate -qy -L 4M -n b vg; lvchange -ay vg/a; "
-               "systemctl start lvmd.socket lvmd-ro.socket lvmd-csi.socket lvmd.service")
+               "systemctl start lvmd.socket lvmd-ro.socket lvmd.service")
     host.until(kept)
     # The worker has lifted the limits for the change.
     host.kill_at("worker.marking", "timeout 30 lvmctl limit a --read-iops 60")

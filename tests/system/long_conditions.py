@@ -84,7 +84,7 @@ def test_a_pool_lacks_its_superblock_at_boot(source: str) -> None:
         content = f"cd /dev/vg && md5sum {claim.name} copy empty"
         before = host.shell(content)
         table = host.shell("dmsetup table vg-pool0_tmeta").split()
-        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && dd if=/dev/{source} count=8 "
+        host.shell(f"{STOP}; vgchange -an vg && dd if=/dev/{source} count=8 "
                    f"of=/dev/block/{table[3]} seek={table[4]} conv=fsync && sync")
         host.machine.reboot()
         host.await_status("lvmctl repair")

@@ -239,7 +239,7 @@ def start_without(host: DiskHost, disk: str, meanwhile: str = "true") -> None:
     """Like a boot at which the disk is absent."""
     host.await_all_well()
     host.ctl("unmount data")
-    host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && rm /run/lvmd/*.activated && {meanwhile}")
+    host.shell(f"{STOP}; vgchange -an vg && rm /run/lvmd/*.activated && {meanwhile}")
     host.pull(disk)
     host.shell("systemctl start lvmd")
 
@@ -271,7 +271,7 @@ def test_a_mirrored_pool_is_repaired_in_a_full_group(options: str) -> None:
         host.shell("lvcreate -qy -an -Zn -n rest -l 100%FREE vg && dmsetup table | "
                    "grep -E 'pool0_tmeta(_rimage_.)?: .* linear' | cut -d' ' -f5,6 >/run/legs")
         # The index of the metadata's space map.
-        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && rm /run/lvmd/*.activated && while read disk at; do "
+        host.shell(f"{STOP}; vgchange -an vg && rm /run/lvmd/*.activated && while read disk at; do "
                    "block=$(od -An -tu8 -N8 -j $((at * 512 + 208)) /dev/block/$disk); dd if=/dev/urandom count=8 "
                    "conv=fsync of=/dev/block/$disk seek=$((at + 8 * block)); done </run/legs; systemctl start lvmd")
         host.change(host.advice("lvmctl repair"))
@@ -289,7 +289,7 @@ def test_a_pool_that_has_filled_a_new_disk_is_repaired() -> None:
                    "dd if=/dev/urandom of=/dev/vg/raw bs=1M count=54 iflag=fullblock conv=fsync")
         host.until("lvmd health 2>&1 | grep 'cannot grow'")
         *_, disk, start = host.shell("dmsetup table vg-pool0_tmeta").split()
-        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && rm /run/lvmd/*.activated && dd if=/dev/urandom "
+        host.shell(f"{STOP}; vgchange -an vg && rm /run/lvmd/*.activated && dd if=/dev/urandom "
                    f"count=8 of=/dev/block/{disk} seek={start} conv=fsync && systemctl start lvmd")
         host.change(host.advice("lvmctl repair") + " --allow-old-commit", FAILED)
         host.change("repair data --accept")

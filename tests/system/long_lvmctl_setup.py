@@ -118,7 +118,7 @@ def test_setup_continues_after_a_kill_at_each_step(host: Host) -> None:
     # While lvmd runs, it repairs this without help [P-COND-5].
     host.shell(hide_socket)
     host.until("test -S /srv/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock && lvmctl doctor")
-    host.shell("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket lvmd-csi.socket && "
+    host.shell("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket && "
                "systemctl start lvmd")
     host.until("lvmctl status")
 

@@ -58,7 +58,7 @@ class ManyGroups(unittest.TestCase):
         self.assertEqual(memory["lvmd-observer"][0], _GROUPS)
         self.assertLess(memory["all"][1], (32 + _GROUPS * 8) * 1024, said)
         read = ("awk '/^rchar/ {print $2}' /proc/"
-                "$(pgrep -fx '/usr/lib/lvmd/lvmd-observer vg_7')/io")
+                "$(pgrep -fx '/usr/libexec/lvmd/lvmd-observer vg_7')/io")
         time.sleep(10)
         begin, before = time.monotonic(), int(self.node.shell(read))
         for number in range(_CHANGES):

@@ -29,7 +29,7 @@ def read(host: DiskHost) -> str:
 
 def stop_array(host: DiskHost) -> None:
     """Leaves the host as it is before a boot finds the disks."""
-    host.shell(f"lvmctl unmount data; {STOP} lvmd-csi.socket; array={_ARRAY}; vgchange -an vg && udevadm settle "
+    host.shell(f"lvmctl unmount data; {STOP}; array={_ARRAY}; vgchange -an vg && udevadm settle "
                "&& mdadm --stop $array && rm -rf /run/lvmd/*.activated /run/lvm/*_online")
 
 
@@ -166,7 +166,7 @@ def test_a_stale_disk_beside_another_pv_exposes_no_data() -> None:
         host.until("test $(lvs --noheadings vg | wc -l) = 1")
         host.ctl("create new 8Mi")
         host.await_status("data3) is missing")
-        host.shell(f"{STOP} lvmd-csi.socket; vgchange -an vg && udevadm settle && mdadm --stop {second}")
+        host.shell(f"{STOP}; vgchange -an vg && udevadm settle && mdadm --stop {second}")
         host.refuses(f"disk replace {second} {DISKS[4]} --yes", FAILED, "may still be on")
         assert "wipefs" not in host.refuses(f"setup --mirror --disk {DISKS[2]} --disk {DISKS[4]} --yes", FAILED).errors
         host.pull(DISKS[2])

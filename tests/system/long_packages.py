@@ -14,6 +14,7 @@ from tests import documents
 from tools.dev import package_command
 from tools.testbed import vm_session
 from tools.testbed.grpc_call import call
+from tools.testbed.paths import ROOT
 from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
 
@@ -23,7 +24,7 @@ _VERSION = package_command.version()
 _NEWER = f"{_VERSION}.1"
 _INSTALL = "apt install ./lvmd_*.deb\n" + documents.block("install-by-hand")
 _USE = documents.block("grpcurl-tour")
-_UNITS = "lvmd.service lvmd.socket lvmd-ro.socket lvmd-csi.socket lvmd-reconciler.service"
+_UNITS = "lvmd.service lvmd.socket lvmd-ro.socket lvmd-reconciler.service"
 # Each call is repeated while lvmd is unavailable. grpcurl exits with 64 and the code. While lvmd
 # restarts, a connection waits in the socket's queue, on a busy host for more than grpcurl's 10 s.
 _CALLS = r"""
@@ -53,8 +54,9 @@ pytestmark = pytest.mark.timeout(2 * 60 * 60)
 def share(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The packages, those of a newer version in `newer`, and the programs of the cases."""
     directory = tmp_path_factory.mktemp("packages")
-    package_command.make(Progress(), directory, _VERSION)
-    package_command.make(Progress(), directory / "newer", _NEWER)
+    shutil.copytree(package_command.cached(_VERSION), directory, dirs_exist_ok=True)
+    shutil.copytree(package_command.cached(_NEWER), directory / "newer")
+    shutil.copy(ROOT / "packaging/smoke-test", directory)
     for name in ("grpcurl", "topolvm-lvmd"):
         shutil.copy(vm_session.go_program(name, Progress()), directory)
     return directory
@@ -86,7 +88,7 @@ def test_the_commands_of_the_manual_give_a_volume_a_backup_and_a_restore(vm: Mac
     for command in ("remove", "purge"):
         shell(vm, f"apt {command} lvmd")
         assert "active" not in vm.run(f"systemctl is-active {_UNITS}").output.split()
-        assert shell(vm, "find /etc/systemd /usr/lib -name 'lvmd*'; pgrep -a lvmd || true") == ""
+        assert shell(vm, "find /etc/systemd /usr/lib /usr/libexec -name 'lvmd*'; pgrep -a lvmd || true") == ""
         assert shell(vm, "cat /run/lvmd/mounts/{first,second}/file").split() == ["hello"] * 2
         shell(vm, "test -s /var/lib/lvmd/repositories/first/config -a -s /etc/topolvm/lvmd.yaml")
 
@@ -115,6 +117,25 @@ def test_an_upgrade_and_a_downgrade_disturb_nothing(vm: Machine) -> None:
     assert shell(vm, "while systemctl -q is-active calls; do sleep 1; done; cat /run/failed") == ""
     assert shell(vm, "echo again >>/run/lvmd/mounts/first/file; cat /run/lvmd/mounts/first/file"
                  ).split() == ["hello", "again"]
+
+
+def test_the_smoke_test_passes_and_leaves_nothing(vm: Machine) -> None:
+    skip_initramfs(vm)
+    state = ("find /etc/systemd /etc/topolvm /etc/lvm/{archive,backup} /usr /var/lib /var/cache -path '*lvmd*' "
+             "-not -name lvmd.rules 2>/dev/null; losetup; dmsetup ls; ls /etc/lvm/devices/*.devices 2>/dev/null; true")
+    before = shell(vm, f"set +e; {state}")
+    assert shell(vm, "./smoke-test ./lvmd_*.deb").endswith("PASSED: lvmd works on this host.")
+    assert shell(vm, f"set +e; {state}") == before
+
+    shell(vm, "mv /usr/sbin/mkfs.xfs{,.away}; ln -s /bin/false /usr/sbin/mkfs.xfs")
+    failed = vm.run("cd /mnt; ./smoke-test ./lvmd_*.deb", timeout=1800)
+    assert (failed.exit_code, failed.output.splitlines()[-1]) == (1, "FAILED at an encrypted volume.")
+    assert shell(vm, f"set +e; {state}") == before
+
+    vm.write_file("/etc/topolvm/lvmd.yaml", b"mine")
+    refused = vm.run("cd /mnt; ./smoke-test ./lvmd_*.deb")
+    assert refused.exit_code == 2 and "has been set up here" in refused.output
+    assert shell(vm, "cat /etc/topolvm/lvmd.yaml") == "mine"
 
 
 def test_an_installation_starts_nothing_and_leaves_topolvm_alone(vm: Machine) -> None:
@@ -166,8 +187,8 @@ def test_the_rpm_needs_the_libraries_by_the_names_of_rhel(share: Path) -> None:
     assert not re.search(r"1\.02\.1|prometheus|grpc|protobuf|GLIBC_2\.3[5-9]", needs)
 
 
-def test_a_second_build_elsewhere_is_equal(share: Path, tmp_path: Path,
-                                           monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_second_build_elsewhere_is_equal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    package_command.make(Progress(), tmp_path / "first", _VERSION)
     monkeypatch.setenv("CCACHE_DISABLE", "1")
     package_command.make(Progress(), tmp_path / "packages", _VERSION, tmp_path / "work")
-    assert (tmp_path / "packages/SHA256SUMS").read_text() == (share / "SHA256SUMS").read_text()
+    assert (tmp_path / "packages/SHA256SUMS").read_text() == (tmp_path / "first/SHA256SUMS").read_text()

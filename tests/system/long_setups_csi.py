@@ -87,12 +87,9 @@ def bare(host: CsiNode) -> Iterator[CsiNode]:
     ("mkdir -p /var/lib/k0s/kubelet", "/var/lib/k0s/kubelet", "/var/lib/k0s/kubelet"),
 ])
 def test_the_directory_of_kubelet(bare: CsiNode, prepare: str, configured: str, used: str) -> None:
-    """[P-CLI-10, P-CSI-30, P-CSI-32, P-MOUNT-21]"""
+    """[P-CSI-2, P-CSI-30, P-CSI-32, P-MOUNT-21]"""
     bare.shell(prepare)
     bare.write("/etc/topolvm/lvmd.yaml", CLASSES + f"csi: {{kubelet-root: {configured}}}\n")
-    code, said = bare.run("lvmd check-config /etc/topolvm/lvmd.yaml")
-    if code != 0:
-        bare.write("/etc/systemd/system/lvmd-csi.socket.d/paths.conf", said[said.index("[Socket]"):] + "\n")
     bare.shell(START)
     bare.await_serving()
     bare.kubelet = used

@@ -8,7 +8,7 @@ from typing import Any
 from tools.testbed.node import Node, machine
 
 MIB = 1 << 20
-WORKER = "$(pgrep -fo '^/usr/lib/lvmd/lvmd-worker vg_n')"
+WORKER = "$(pgrep -fo '^/usr/libexec/lvmd/lvmd-worker vg_n')"
 _GROUP = """
 set -e
 modprobe -a dm-raid raid1 dm-mirror dm-writecache

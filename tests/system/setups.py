@@ -33,8 +33,8 @@ CONFIG = CLASSES + "csi: {}\n"
 SOCKET = "/run/topolvm/lvmd.sock"
 LOCAL = "/etc/lvm/lvmlocal.conf"
 DROP_IN = "/run/systemd/system/lvmd.service.d"
-STOP = "systemctl stop lvmd.service lvmd.socket lvmd-ro.socket lvmd-csi.socket"
-START = "systemctl daemon-reload && systemctl start lvmd-csi.socket lvmd.service"
+STOP = "systemctl stop lvmd.service lvmd.socket lvmd-ro.socket"
+START = "systemctl daemon-reload && systemctl start lvmd.service"
 
 
 @pytest.fixture(scope="module")

@@ -28,7 +28,6 @@ vgcreate -q vg_a /dev/disk/by-id/virtio-data0
 lvcreate -q -y --type thin-pool -L 2G -n pool vg_a
 {BOOT_DISK}
 mkdir -p /run/case
-systemctl -q enable --now lvmd-csi.socket
 """
 _CONFIG = """\
 device-classes:

@@ -61,7 +61,8 @@ TEST_CASE("each call works through reflection", "[.][long]") {
 }
 
 TEST_CASE("each example of the manual for volumes works as pasted", "[.][long]") {
-  const Done done = shell("/usr/lib/lvmd/tests/grpcurl_examples.sh /usr/lib/lvmd/tests/grpcurl.md");
+  const Done done =
+      shell("/usr/libexec/lvmd/tests/grpcurl_examples.sh /usr/libexec/lvmd/tests/grpcurl.md");
   INFO(done.output);
   CHECK(done.exit_code == 0);
 }

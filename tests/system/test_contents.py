@@ -47,7 +47,7 @@ class Contents(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
         cls.node = TransferNode(cls.enterClassContext(machine()),
-                                GROUP + "systemctl start lvmd-csi.socket", CONFIG + "csi: {}\n")
+                                GROUP, CONFIG + "csi: {}\n")
 
     def check(self, answered: Any, code: str = "OK", *parts: str) -> None:
         self.assertEqual(answered.code, code, answered)

@@ -31,7 +31,7 @@ std::string node_call(const std::string& method, const std::string& request) {
          " csi.v1.Node/" + method;
 }
 
-// lvmd.yaml with `csi`. At the end lvmd runs with the file of before and without its socket.
+// lvmd.yaml with `csi`. At the end lvmd runs with the file of before.
 class CsiInFile {
  public:
   explicit CsiInFile(const std::string& csi) {
@@ -42,7 +42,7 @@ class CsiInFile {
   CsiInFile& operator=(const CsiInFile&) = delete;
   ~CsiInFile() {
     // Not must(): a destructor does not throw.
-    static_cast<void>(shell(std::string{"systemctl stop lvmd.service lvmd-csi.socket; "
+    static_cast<void>(shell(std::string{"systemctl stop lvmd.service; "
                                         "cp /run/kept.yaml "} +
                             kConfig +
                             "; systemctl reset-failed lvmd.service; systemctl start lvmd.service"));
@@ -98,10 +98,9 @@ std::optional<v1::VolumeInUse> reported(Stream<v1::VolumesInUse>& watch, const s
 
 }  // namespace
 
-TEST_CASE("with lvmd-csi.socket, kubelet finds the driver and calls it [P-CSI-1, P-CSI-2]",
-          "[.][long]") {
+TEST_CASE("kubelet finds the driver and calls it [P-CSI-1, P-CSI-2]", "[.][long]") {
   const CsiInFile csi{"csi: {node-name: node-1}"};
-  must("systemctl stop lvmd.service && systemctl start lvmd-csi.socket lvmd.service");
+  must("systemctl restart lvmd.service");
   CHECK(output_of(call(kRegistrationSocket, "pluginregistration.Registration/GetInfo"))
             .contains(kCsiSocket));
   const std::string info = output_of(call(kCsiSocket, "csi.v1.Node/NodeGetInfo"));
@@ -111,33 +110,12 @@ TEST_CASE("with lvmd-csi.socket, kubelet finds the driver and calls it [P-CSI-1,
   CHECK(shell("setpriv --reuid outsider --regid outsider --init-groups " + call(kCsiSocket, "list"))
             .exit_code != 0);
   CHECK(output_of(std::string{"stat -c %a "} + kCsiSocket + " " + kRegistrationSocket) ==
-        "600\n600");
+        "660\n660");
   CHECK(output_of("stat -c %a /var/lib/kubelet/plugins/topolvm.io") == "750");
-  // lvmd keeps serving the sockets over a restart.
   must("systemctl restart lvmd.service");
   CHECK(shell(call(kCsiSocket, "csi.v1.Identity/Probe")).exit_code == 0);
-  must("systemctl stop lvmd-csi.socket");
+  must("systemctl stop lvmd.service lvmd.socket lvmd-ro.socket");
   CHECK(shell(std::string{"ls "} + kCsiSocket + " " + kRegistrationSocket).exit_code == 2);
-}
-
-TEST_CASE("without its CSI sockets lvmd fails, naming path and unit [P-CSI-2]", "[.][long]") {
-  const CsiInFile csi{"csi: {}"};
-  const Done restarted = shell("systemctl restart lvmd.service");
-  const std::string journal = output_of("journalctl -u lvmd.service --no-pager -n 30 -o cat");
-  CHECK(restarted.exit_code != 0);
-  CHECK(journal.contains(std::string{"the path of a CSI socket is "} + kCsiSocket +
-                         ", but systemd listens on"));
-  CHECK(journal.contains("enable lvmd-csi.socket"));
-}
-
-TEST_CASE("check-config compares csi with lvmd-csi.socket [P-CLI-10]", "[.][long]") {
-  const CsiInFile csi{"csi: {}"};
-  CHECK(output_of(std::string{"lvmd check-config "} + kConfig).contains("ok"));
-  must(std::string{"sed -i 's#^csi: .*#csi: {kubelet-root: /srv/kubelet}#' "} + kConfig);
-  const Done differs = shell(std::string{"lvmd check-config "} + kConfig);
-  CHECK(differs.exit_code == 1);
-  CHECK(differs.output.contains("\nListenStream=/srv/kubelet/plugins/topolvm.io/csi.sock\n"));
-  CHECK(differs.output.contains("lvmd-csi.socket.d/paths.conf"));
 }
 
 TEST_CASE("mounts at kubelet's targets are reported, whoever made them [P-MOUNT-21, P-MOUNT-23]",
@@ -145,7 +123,7 @@ TEST_CASE("mounts at kubelet's targets are reported, whoever made them [P-MOUNT-
   const std::string type = GENERATE("ext4", "btrfs");
   CAPTURE(type);
   const CsiInFile csi{"csi: {node-name: node-1}"};
-  must("systemctl stop lvmd.service && systemctl start lvmd-csi.socket lvmd.service");
+  must("systemctl restart lvmd.service");
   MountFixture fixture;
   const std::string name = fixture.volume();
   must("mkfs." + type + " -q " + device_of(name));
@@ -178,7 +156,7 @@ TEST_CASE("mounts at kubelet's targets are reported, whoever made them [P-MOUNT-
 TEST_CASE("kubelet's calls mount a volume for a pod, grow it and unmount it [P-CSI-22 to P-CSI-25]",
           "[.][long]") {
   const CsiInFile csi{"csi: {}"};
-  must("systemctl stop lvmd.service && systemctl start lvmd-csi.socket lvmd.service");
+  must("systemctl restart lvmd.service");
   Scratch scratch;
   const std::string name = scratch.name("thick");
   REQUIRE(scratch.client.create(create_request("thick", name, 64 * kMiB)).ok());
@@ -228,7 +206,7 @@ TEST_CASE("kubelet's calls mount a volume for a pod, grow it and unmount it [P-C
 TEST_CASE("a pod gets the device of a raw block volume [P-CSI-22, P-CSI-39, P-CSI-40]",
           "[.][long]") {
   const CsiInFile csi{"csi: {}"};
-  must("systemctl stop lvmd.service && systemctl start lvmd-csi.socket lvmd.service");
+  must("systemctl restart lvmd.service");
   Scratch scratch;
   const std::string name = scratch.name("thick");
   REQUIRE(scratch.client.create(create_request("thick", name, 8 * kMiB)).ok());

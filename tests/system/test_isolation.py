@@ -185,7 +185,7 @@ class Isolation(unittest.TestCase):
         self.addCleanup(self.node.shell, "mv /usr/local/real/lvm /usr/sbin")
         self.node.write("/usr/sbin/lvm", _SLOW_QUERY)
         # A new observer queries LVM a second after its first state.
-        self.node.shell("chmod +x /usr/sbin/lvm; pkill -KILL -f '^/usr/lib/lvmd/lvmd-observer vg_h'; "
+        self.node.shell("chmod +x /usr/sbin/lvm; pkill -KILL -f '^/usr/libexec/lvmd/lvmd-observer vg_h'; "
                         "until pgrep -f '[l]vm lvs .*seg_monitor.*vg_h'; do sleep 0.1; done; "
                         "dmsetup suspend --nolockfs slow")
         # 4 s, a second for the end of the command, and 8 s for the read.
@@ -251,7 +251,7 @@ class Isolation(unittest.TestCase):
         self.node.run("sleep 3")
         self.node.call("RemoveLV", name="iso", device_class="hangs")
         self.create_and_remove("hangs")
-        workers = self.node.shell("pgrep -fc '^/usr/lib/lvmd/lvmd-worker vg_h' || true")
+        workers = self.node.shell("pgrep -fc '^/usr/libexec/lvmd/lvmd-worker vg_h' || true")
         self.assertEqual(workers, "1")
 
     def test_a_command_that_is_slow_shows_in_health(self) -> None:
@@ -304,7 +304,7 @@ class Isolation(unittest.TestCase):
                         "systemctl stop nbd-server")
 
     def pid_of(self, process: str) -> str:
-        return self.node.run(f"pgrep -fo '^/usr/lib/lvmd/{process}'")[1].strip()
+        return self.node.run(f"pgrep -fo '^/usr/libexec/lvmd/{process}'")[1].strip()
 
     def test_a_process_that_is_stopped_is_replaced(self) -> None:
         """[P-RUN-9, P-METRIC-7]"""
@@ -346,7 +346,7 @@ class Isolation(unittest.TestCase):
 
     def workers(self) -> int:
         """The number of workers of vg_h, which may be 0."""
-        return int(self.node.run("pgrep -fc '^/usr/lib/lvmd/lvmd-worker vg_h'")[1])
+        return int(self.node.run("pgrep -fc '^/usr/libexec/lvmd/lvmd-worker vg_h'")[1])
 
     def reads_come_back(self, limit: float, device_class: str = "good") -> float:
         """Returns the time in seconds. Fails after `limit` seconds of a real processor."""
@@ -355,7 +355,7 @@ class Isolation(unittest.TestCase):
     def test_reads_come_back_at_once_after_kills_in_quick_succession(self) -> None:
         """[P-RUN-6, P-RUN-10]"""
         for _ in range(4):
-            self.node.run("pkill -KILL -f '^/usr/lib/lvmd/lvmd-(server|observer|worker)'; sleep 0.7; "
+            self.node.run("pkill -KILL -f '^/usr/libexec/lvmd/lvmd-(server|observer|worker)'; sleep 0.7; "
                           "pkill -KILL -x lvmd; sleep 0.7")
         self.reads_come_back(4)
         self.create_and_remove("good")

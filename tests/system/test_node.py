@@ -190,7 +190,7 @@ class Upgrade(NodeCase):
         between."""
         before = self._inodes()
         for replaced in ("lvmd-worker", "lvmd-server", "lvmd-observer", "lvmd-mounter"):
-            self.node.shell(f"cd /usr/lib/lvmd && cp -p {replaced} .new && mv .new {replaced}")
+            self.node.shell(f"cd /usr/libexec/lvmd && cp -p {replaced} .new && mv .new {replaced}")
             for child in self.CHILDREN:
                 # The others end with the server.
                 self._wait_until_it_serves()
@@ -201,13 +201,13 @@ class Upgrade(NodeCase):
             self.node.must("GetFreeBytes", device_class="thin")
         # The name in ps(1) is the path, for the old and the new file.
         self.assertEqual(self.node.shell("tr '\\0' ' ' </proc/$(pgrep -x lvmd-worker)/cmdline"),
-                         "/usr/lib/lvmd/lvmd-worker vg_n")
+                         "/usr/libexec/lvmd/lvmd-worker vg_n")
         self.node.shell("cp -p /usr/sbin/lvmd /usr/sbin/.new && mv /usr/sbin/.new /usr/sbin/lvmd; "
                         "systemctl restart lvmd.service")
         after = self._inodes()
         for child in self.CHILDREN:
             self.assertNotEqual(after[child], before[child])
-            self.assertEqual(after[child], self.node.shell(f"stat -c %i /usr/lib/lvmd/{child}"))
+            self.assertEqual(after[child], self.node.shell(f"stat -c %i /usr/libexec/lvmd/{child}"))
         self.node.must("CreateLV", name="after", device_class="thick", size_bytes=8 * MIB)
 
 

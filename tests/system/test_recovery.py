@@ -196,7 +196,7 @@ class Recovery(RecoveryCase):
         self.node.write("/run/case/hide.py", _HIDE_SYMBOL)
         self.addCleanup(self.node.shell, "systemctl restart lvmd.service")
         for process, symbol in (("worker", "ioctl"), ("server", "recvmsg")):
-            path = f"/usr/lib/lvmd/lvmd-{process}"
+            path = f"/usr/libexec/lvmd/lvmd-{process}"
             self.node.shell(f"mv {path} {path}.kept && python3 /run/case/hide.py {path} {symbol} && "
                             f"chmod +x {path}")
             self.addCleanup(self.node.shell, f"mv {path}.kept {path}")

@@ -66,8 +66,6 @@ class Daemon:
     config: str
     config_extra: str
     start: str
-    sockets: str = ""
-    """Units that are stopped with it. lvmd.socket stays."""
 
 
 OURS = Daemon(
@@ -79,9 +77,7 @@ OURS = Daemon(
     start="systemctl start lvmd.socket lvmd.service",
 )
 # With the CSI driver's sockets, as on a node of a cluster.
-OURS_WITH_CSI = replace(OURS, config_extra="csi: {}\n",
-                        start="systemctl start lvmd.socket lvmd-csi.socket lvmd.service",
-                        sockets="lvmd-csi.socket")
+OURS_WITH_CSI = replace(OURS, config_extra="csi: {}\n")
 # restic by hand uses all processors.
 OURS_TRANSFERRING = replace(OURS, config_extra="transfers: {cpu-percent: 200}\n")
 # Its program is on the shared disk. Without metrics, which are not read here.
@@ -171,7 +167,7 @@ def running(machine: Machine, daemon: Daemon) -> Iterator[None]:
         yield
     except Exception as error:
         raise BenchError(f"{error}\n{_journal(machine, daemon.unit)}") from error
-    machine.run(f"systemctl stop {daemon.sockets} {daemon.unit} && udevadm settle",
+    machine.run(f"systemctl stop {daemon.unit} && udevadm settle",
                 timeout=_SLOW_SECONDS, check=True)
 
 

@@ -12,7 +12,7 @@ from .samples import BenchError, Samples, parse_line
 
 Report = Callable[[str], None]
 
-DIRECTORY = "/usr/lib/lvmd/bench"
+DIRECTORY = "/usr/libexec/lvmd/bench"
 # The limit of one run of a program. The longest takes a third of it on a quiet host without KVM.
 _LIMIT_SECONDS = 45 * 60
 

@@ -35,7 +35,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         packages.ensure("push")
     tree = build.install_tree(progress, build.Tree(
         CACHE / "install-image", build.OPTIMIZED,
-        without=("/usr/lib/lvmd/*", "/usr/sbin/*", "/usr/bin/lvmctl")))
+        without=("/usr/libexec/lvmd/*", "/usr/sbin/*", "/usr/bin/lvmctl")))
     for program in PROGRAMS:
         try:
             with progress.step(f"packing the image of {program}"):

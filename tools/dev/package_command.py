@@ -11,13 +11,14 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tools.image import PROGRAMS, ImageError, build_image, debian
+from tools.image import PROGRAMS, ImageError, build_image, build_installer, debian
 from tools.package import contents, symbols, sysroot
 from tools.testbed import packages, process, vm_session
 from tools.testbed.errors import DevError
 from tools.testbed.go import build as go_tools
 from tools.testbed.paths import BUILD, CACHE, ROOT
 from tools.testbed.progress import Progress
+from tools.testbed.vm.entry import digest, entry
 
 OUTPUT = BUILD / "packages"
 _VERSION = re.compile(r"(?m)^  version: '(.+)',$")
@@ -83,12 +84,25 @@ def make(progress: Progress, output: Path, number: str, work: Path = BUILD / "pa
     (made / f"lvmd-packages-{number}-{architecture}.spdx.json").write_text(
         contents.spdx(number, time, [*debs, rpm], modules, root), encoding="utf-8")
     _make_images(source / "debian/tmp", made, root, number, progress)
+    try:
+        build_installer(made / f"lvmd_{number}_{architecture}.deb", rpm, number, made, root)
+    except ImageError as error:
+        raise DevError(f"the image of the installer could not be made: {error}") from error
     files = sorted(made.iterdir())
     (made / "SHA256SUMS").write_text("".join(
         f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in files))
     output.mkdir(parents=True, exist_ok=True)
     _remove_previous(output)
     return [Path(shutil.copy(path, output)) for path in sorted(made.iterdir())]
+
+
+def cached(number: str) -> Path:
+    """For tests: a directory with the result of `make` for the present files of the product."""
+    names = git("ls-files", "--", ".", ":!tests", ":!tools", ":!*.md", ":!packaging/helm",
+                ":!packaging/kubernetes", ":!packaging/smoke-test")
+    product = [ROOT / name for name in names.splitlines() if (ROOT / name).exists()]
+    return entry(CACHE / "packages", f"v{number}", digest(Path(__file__), ROOT / "tools/image/build.py", *product),
+                 lambda place: make(Progress(), place, number))
 
 
 def git(*arguments: str) -> str:
@@ -152,7 +166,8 @@ def _add_third_party(directory: Path, root: Path, progress: Progress) -> list[co
 
 
 def _check(tree: Path, debs: list[Path], progress: Progress) -> None:
-    programs = [tree / "usr/sbin/lvmd", *sorted((tree / "usr/lib/lvmd").glob("l*"))]
+    programs = [tree / "usr/sbin/lvmd", tree / "usr/bin/lvmctl",
+                *sorted(tree.glob("usr/lib*/lvmd/l*"))]
     if found := [line for program in programs for line in symbols.problems(program)]:
         raise DevError("a supported host cannot run this build:\n" + "\n".join(found))
     if found := [path.name for path in programs if b"lvmd.failpoint" in path.read_bytes()]:

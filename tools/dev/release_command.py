@@ -12,7 +12,7 @@ import tempfile
 from collections.abc import Iterable
 from pathlib import Path
 
-from tools.image import PROGRAMS, ImageError, debian, oci
+from tools.image import IMAGES, ImageError, debian, oci
 from tools.image.push import push
 from tools.package import repositories
 from tools.testbed import helm, packages, process
@@ -119,7 +119,8 @@ def _add_documents(site: Path, url: str, version: str, progress: Progress) -> No
     process.logged("building the manual",
                    [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", site / "manual"],
                    progress, log_name="release-manual", env=process.environment() | {"LVMD_URL": url})
-    shutil.copy(ROOT / "packaging/index.html", site)
+    for name in ("index.html", "smoke-test"):
+        shutil.copy(ROOT / "packaging" / name, site)
     # As for the packages, uncommitted changes of tracked files count.
     commit = package_command.git("stash", "create") or "HEAD"
     package_command.git("archive", f"--prefix=lvmd-{version}/",
@@ -146,7 +147,7 @@ def _add_packages(site: Path, work: Path, architectures: Iterable[str], version:
         package_command.make(progress, made, version, architecture=architecture)
         for directory in ("apt/pool", "rpm", "sbom"):
             _copy(made.glob(_VERSIONED[directory]), made, site / directory)
-    for program in PROGRAMS:
+    for program in IMAGES:
         image = oci.joined([path.read_bytes() for path in sorted(work.glob(f"packages/*/{program}-*.oci.tar"))])
         for directory in (site / "images" / version, site / "images/latest"):
             directory.mkdir(exist_ok=True)
@@ -154,7 +155,7 @@ def _add_packages(site: Path, work: Path, architectures: Iterable[str], version:
 
 
 def _push(directory: Path, version: str, registry: str) -> None:
-    for program in PROGRAMS:
+    for program in IMAGES:
         try:
             print(f"pushed {push(directory / f'{program}.oci.tar', f'{program}:{version}', registry)}")
         except ImageError as error:

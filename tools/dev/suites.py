@@ -61,7 +61,7 @@ class Part:
         if self.program:
             path = (GCC if listing else self.variant).directory / self.program
             if "vm" in self.groups and not listing:
-                path = INSTALL_TREE / "usr/lib/lvmd/tests" / path.name
+                path = INSTALL_TREE / "usr/libexec/lvmd/tests" / path.name
             return [str(path.relative_to(ROOT))]
         others = [pattern for suite in ALL for part in suite.parts
                   if part != self and part.tag == self.tag for pattern in part.files]

@@ -144,7 +144,7 @@ class Tree:
         return not any(fnmatch(installed, pattern) for pattern in self.without)
 
 
-TEST_PROGRAMS = ("/usr/lib/lvmd/tests/*", "/usr/lib/lvmd/bench/*")
+TEST_PROGRAMS = ("/usr/libexec/lvmd/tests/*", "/usr/libexec/lvmd/bench/*")
 
 
 def install_tree(progress: Progress, tree: Tree = Tree(),
@@ -194,7 +194,9 @@ def _configure(variant: Variant, progress: Progress) -> None:
     version = subprocess.run(
         [variant.compiler, "--version"], check=True, capture_output=True, text=True
     ).stdout.splitlines()[0]
-    text = "\n".join((str(ROOT), version, *variant.options))
+    # Meson applies the project's default options only to a new directory.
+    defaults = re.findall(r"(?m)^    '\w+=.*',$", (ROOT / "meson.build").read_text(encoding="utf-8"))
+    text = "\n".join((str(ROOT), version, *variant.options, *defaults))
     key = hashlib.sha256(text.encode()).hexdigest()
     stamp = variant.directory / "dev-configuration"
     if stamp.exists() and stamp.read_text(encoding="utf-8") == key:

@@ -105,7 +105,7 @@ class Node:
 
 def _command(socket: str, method: str, request: dict[str, Any]) -> str:
     line = json.dumps([{"socket": socket, "method": method, "request": request}])
-    return f"/usr/lib/lvmd/tests/diff-client <<<{shlex.quote(line)}"
+    return f"/usr/libexec/lvmd/tests/diff-client <<<{shlex.quote(line)}"
 
 
 def _answer(output: str) -> Answer:

@@ -10,8 +10,8 @@ from .layout import CLASSES, EXTENT, GROUPS, OVERPROVISION, POOL, POOL_BYTES
 from .model import Finding, Model, Volume
 
 _POOL_PARTS = {POOL, f"{POOL}_tdata", f"{POOL}_tmeta", "lvol0_pmspare"}
-_OF_A_GROUP = ("/usr/lib/lvmd/lvmd-worker", "/usr/lib/lvmd/lvmd-observer")
-_SINGLE = ("/usr/sbin/lvmd ", "/usr/lib/lvmd/lvmd-server")
+_OF_A_GROUP = ("/usr/libexec/lvmd/lvmd-worker", "/usr/libexec/lvmd/lvmd-observer")
+_SINGLE = ("/usr/sbin/lvmd ", "/usr/libexec/lvmd/lvmd-server")
 
 
 def findings(model: Model, facts: Facts) -> list[Finding]:

@@ -24,8 +24,8 @@ _PARTS = {
     "tables": "dmsetup table",
     "intents": "find /var/lib/lvmd/intents -type f",
     "mounts": "findmnt -rn -o TARGET,SOURCE | grep -E '/dev/mapper/vg_|/run/lvmd/mounts|/var/lib/kubelet/'",
-    "processes": "ps -eo pid=,ppid=,stat=,args= | grep -E ' (/usr/lib/lvmd/lvmd-|/usr/sbin/lvmd )'",
-    "client": "/usr/lib/lvmd/tests/torture-client look " + " ".join(CLASSES),
+    "processes": "ps -eo pid=,ppid=,stat=,args= | grep -E ' (/usr/libexec/lvmd/lvmd-|/usr/sbin/lvmd )'",
+    "client": "/usr/libexec/lvmd/tests/torture-client look " + " ".join(CLASSES),
 }
 COMMAND = "\n".join(f"echo '{_MARK}{name}'\n{{ {part}; }} 2>/tmp/torture-{name}\n"
                     f"echo '{_MARK}{name}-said'\ncat /tmp/torture-{name}"

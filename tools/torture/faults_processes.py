@@ -7,9 +7,9 @@ from .layout import CONFIG, GROUPS
 
 _PLACES = {
     "supervisor": ("/usr/sbin/lvmd ",),
-    "server": ("/usr/lib/lvmd/lvmd-server",),
-    "observer": tuple(f"/usr/lib/lvmd/lvmd-observer {group} " for group in GROUPS),
-    "worker": tuple(f"/usr/lib/lvmd/lvmd-worker {group} " for group in GROUPS),
+    "server": ("/usr/libexec/lvmd/lvmd-server",),
+    "observer": tuple(f"/usr/libexec/lvmd/lvmd-observer {group} " for group in GROUPS),
+    "worker": tuple(f"/usr/libexec/lvmd/lvmd-worker {group} " for group in GROUPS),
 }
 
 

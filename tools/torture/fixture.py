@@ -25,7 +25,7 @@ _BOOT_SECONDS = 120
 _STOP_FILE = "/run/torture-stop"
 # On a separate disk, so that no fault of the system under test can lose it.
 _DIRECTORY = "/torture"
-CLIENT = "/usr/lib/lvmd/tests/torture-client"
+CLIENT = "/usr/libexec/lvmd/tests/torture-client"
 _DEVICES_PATH = "/usr/local/sbin/torture-devices"
 # udev assembles the tenants' array. Beside other IO, md would copy only 1 MB/s.
 _DEVICES = """\
@@ -110,7 +110,7 @@ class Fixture:
                    f"lvcreate -q -y --type thin-pool -l 1 -n {POOL} {TENANT_GROUP}")
         self._tenant_config = tenant_config(None)
         self.write_config(CONFIG)
-        self.shell("systemctl -q enable --now lvmd.socket lvmd-csi.socket lvmd.service && sync || "
+        self.shell("systemctl -q enable --now lvmd.socket lvmd.service && sync || "
                    "{ journalctl -n 20 -u lvmd; exit 1; }")
         said = self.await_health(_BOOT_SECONDS)
         if said:

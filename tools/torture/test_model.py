@@ -73,8 +73,8 @@ def facts(*rows: dict[str, Any], **changes: Any) -> Facts:
     told["thin-a"]["volumes"] = {
         row["lv_name"]: {"size": row["lv_size"], "device": "254:9", "attr": row["lv_attr"]}
         for row in rows}
-    names = ("/usr/sbin/lvmd --config x", "/usr/lib/lvmd/lvmd-server",
-             *(f"/usr/lib/lvmd/lvmd-{process} {group}" for process in ("observer", "worker")
+    names = ("/usr/sbin/lvmd --config x", "/usr/libexec/lvmd/lvmd-server",
+             *(f"/usr/libexec/lvmd/lvmd-{process} {group}" for process in ("observer", "worker")
                for group in GROUPS))
     good: dict[str, Any] = {
         "volumes": [*pools, *rows],
@@ -237,13 +237,13 @@ class Agreement(unittest.TestCase):
         self.assertEqual(self.judged(row(), table_bytes={"vg_a-x": tables["vg_a-x"] // 2}), ["wrong"])
 
     def test_records_mounts_and_processes(self) -> None:
-        extra = [*facts().processes, Process(7, 1, "Ss", "/usr/lib/lvmd/lvmd-server")]
+        extra = [*facts().processes, Process(7, 1, "Ss", "/usr/libexec/lvmd/lvmd-server")]
         self.assertEqual(self.judged(row(), intents=["x"]), ["leaked"])
         self.assertEqual(self.judged(row(), mounts=["x"]), ["leaked"])
         self.assertEqual(self.judged(row(), processes=extra), ["leaked"])
         self.assertEqual(self.judged(row(), processes=facts().processes[1:]), ["lost"])
         # A process that has forked and will execute another program.
-        asking = [*facts().processes, Process(7, 102, "S", "/usr/lib/lvmd/lvmd-observer vg_a")]
+        asking = [*facts().processes, Process(7, 102, "S", "/usr/libexec/lvmd/lvmd-observer vg_a")]
         self.assertEqual(self.judged(row(), processes=asking), [])
 
 

@@ -1,16 +1,18 @@
 #include "lvmd/admin/plan/service_plan.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
 
 #include "lib/api/names.hpp"
+#include "lvmd/model/capacity/available.hpp"
 
 namespace lvmd::admin {
 namespace {
+
+constexpr double kOverprovision = 5;
 
 // The characters are those of lvm(8).
 Status check_lvm_name(std::string_view option, const std::string& name) {
@@ -35,9 +37,35 @@ std::string csi_yaml(const config::CsiSettings& csi) {
   return text;
 }
 
-std::string config_yaml(const Settings& settings, model::Bytes group_size) {
-  // 5 % of the group, up to TopoLVM's default, stays free for the expansion and repair of the pool.
-  const std::uint64_t spare_gib = std::min<std::uint64_t>(group_size.value / 20 / model::kGiB, 10);
+// The space that stays free for the expansion and repair of the pool: 5 % of the group, up to
+// TopoLVM's default. A group that the host has nearly filled cannot spare that much.
+std::uint64_t spare_gib_of(const StoragePlan& storage) {
+  return std::min({storage.group.size().value / 20, storage.free.value / 8, 10 * model::kGiB}) /
+         model::kGiB;
+}
+
+std::string describe_classes(const Settings& settings, const StoragePlan& storage) {
+  const auto offer = [](model::Bytes size) {
+    return size.value == 0 ? "NOTHING" : cli::format_size(size.value);
+  };
+  std::string text =
+      fmt::format("The default class thick will offer {}",
+                  offer(minus_floor_zero(storage.free, {spare_gib_of(storage) * model::kGiB})));
+  for (const std::string& pool : settings.thin_pools) {
+    const auto free =
+        model::provisionable(storage.group, {.name = pool, .overprovision_ratio = kOverprovision});
+    text += fmt::format(", and thin {} in the pool {}", offer(free.value_or(model::Bytes{})), pool);
+  }
+  for (const model::LogicalVolume& lv : storage.group.logical_volumes)
+    if (lv.role == model::LvRole::kThinPool && !settings.thin_pools.contains(lv.name))
+      text += fmt::format(
+          ". lvmd will not use the existing thin pool {0} ({1}): to share that pool, pass "
+          "--thin-pool {0}",
+          lv.name, cli::format_size(lv.size.value));
+  return text;
+}
+
+std::string config_yaml(const Settings& settings, std::uint64_t spare_gib) {
   std::string text = fmt::format(
       "# lvmd.yaml(5) describes all keys. After a change, run `systemctl reload lvmd`.\n"
       "device-classes:\n"
@@ -47,10 +75,10 @@ std::string config_yaml(const Settings& settings, model::Bytes group_size) {
   for (const std::string& pool : settings.thin_pools)
     text += fmt::format(
         "  - name: thin\n    volume-group: {}\n    type: thin\n    spare-gb: 0\n    erase: zero\n"
-        "    thin-pool:\n      name: {}\n      overprovision-ratio: 5.0\n"
+        "    thin-pool:\n      name: {}\n      overprovision-ratio: {:.1f}\n"
         "      autoextend:\n        threshold-percent: 70\n        step: 20%\n        reserve: "
         "{}Gi\n",
-        yaml_string(settings.volume_group), yaml_string(pool), spare_gib);
+        yaml_string(settings.volume_group), yaml_string(pool), kOverprovision, spare_gib);
   return settings.csi ? text + csi_yaml(*settings.csi) : text;
 }
 
@@ -93,20 +121,13 @@ Result<Settings> new_settings(const cli::SetupOptions& options, const cli::Kubel
   return settings;
 }
 
-Step start_step(const ServiceState& state, const std::vector<std::string>& units) {
-  Step step{
-      "start",
-      fmt::format("Enable and {} {}", state.active_units.contains(kService) ? "restart" : "start",
-                  fmt::join(units, " and ")),
-      {action::Run{{"systemctl", "daemon-reload"}},
-       action::Run{{state.program, "check-config", std::string{config::kDefaultConfigPath}}},
-       // systemd starts no socket of a service that runs, and a client of the others would start
-       // it.
-       action::Run{{"systemctl", "stop", "lvmd.socket", "lvmd-ro.socket", kService}}}};
-  for (const char* const verb : {"enable", "start"})
-    for (const std::string& unit : units)
-      step.actions.emplace_back(action::Run{{"systemctl", verb, unit}});
-  return step;
+Step start_step(const ServiceState& state) {
+  return {"start",
+          fmt::format("Enable and {} {}", state.is_active ? "restart" : "start", kService),
+          {action::Run{{"systemctl", "daemon-reload"}},
+           action::Run{{state.program, "check-config", std::string{config::kDefaultConfigPath}}},
+           action::Run{{"systemctl", "enable", kService}},
+           action::Run{{"systemctl", "restart", kService}}}};
 }
 
 }  // namespace
@@ -145,33 +166,21 @@ Result<Settings> plan_settings(const cli::SetupOptions& options,
   return settings;
 }
 
-Steps plan_service(const ServiceState& state, const Settings& settings, model::Bytes group_size) {
+Steps plan_service(const ServiceState& state, const Settings& settings,
+                   const StoragePlan& storage) {
   Steps steps;
   const std::string path{config::kDefaultConfigPath};
+  std::string kubelet;
+  if (const auto& csi = settings.csi)
+    kubelet = fmt::format(" for kubelet in {}{}", csi->kubelet_root,
+                          csi->node_name.empty() ? "" : " on the Node " + csi->node_name);
   if (!state.has_config)
     steps.push_back(
         {"write-config",
-         fmt::format("Write {} with the {}{}", path,
-                     settings.thin_pools.empty() ? "class thick" : "classes thick and thin",
-                     settings.csi ? ", for kubelet in " + settings.csi->kubelet_root : ""),
-         {action::CreateFile{path, config_yaml(settings, group_size)}}});
-  std::vector<std::string> units{kService};
-  if (const auto& csi = settings.csi) {
-    units.insert(units.begin(), kCsiSocket);
-    if (!state.has_drop_in && csi->socket_path() != config::CsiSettings{}.socket_path())
-      steps.push_back(
-          {"write-drop-in",
-           fmt::format("Write {} for kubelet's directory {}", kCsiDropIn, csi->kubelet_root),
-           {action::CreateFile{
-               kCsiDropIn,
-               fmt::format("[Socket]\nListenStream=\nListenStream={}\nListenStream={}\n",
-                           csi->socket_path(), csi->registration_socket_path())}}});
-  }
-  const auto is_started = [&state](const std::string& unit) {
-    return state.active_units.contains(unit) && state.enabled_units.contains(unit);
-  };
-  if (!state.has_config || !std::ranges::all_of(units, is_started))
-    steps.push_back(start_step(state, units));
+         fmt::format("Write {}{}. {}", path, kubelet, describe_classes(settings, storage)),
+         {action::CreateFile{path, config_yaml(settings, spare_gib_of(storage))}}});
+  if (!state.has_config || !state.is_active || !state.is_enabled)
+    steps.push_back(start_step(state));
   return steps;
 }
 

@@ -8,13 +8,12 @@
 #include "lib/cli/host.hpp"
 #include "lib/cli/options.hpp"
 #include "lvmd/admin/plan/step.hpp"
+#include "lvmd/admin/plan/storage_plan.hpp"
 #include "lvmd/config/config.hpp"
 
 namespace lvmd::admin {
 
 inline constexpr const char* kService = "lvmd.service";
-inline constexpr const char* kCsiSocket = "lvmd-csi.socket";
-inline constexpr const char* kCsiDropIn = "/etc/systemd/system/lvmd-csi.socket.d/paths.conf";
 
 // What lvmd.yaml says, or will say.
 struct Settings {
@@ -30,15 +29,15 @@ struct Settings {
 
 struct ServiceState {
   bool has_config = false;
-  bool has_drop_in = false;
-  // Of kService and kCsiSocket.
-  std::set<std::string> active_units{};
-  std::set<std::string> enabled_units{};
+  bool is_active = false;
+  bool is_enabled = false;
   // The path of the daemon.
   std::string program{};
 };
 
+// `storage` is the plan of the steps that precede these. The step that writes lvmd.yaml says what
+// each class will offer, and names the pools of the group that lvmd will not use.
 [[nodiscard]] Steps plan_service(const ServiceState& state, const Settings& settings,
-                                 model::Bytes group_size);
+                                 const StoragePlan& storage);
 
 }  // namespace lvmd::admin

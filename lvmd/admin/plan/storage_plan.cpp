@@ -301,7 +301,8 @@ Status plan_loop(const GroupState& state, const std::string& option, StoragePlan
 }
 
 Status plan_pool(const GroupState& state, const std::string& pool, const std::string& size_option,
-                 model::Bytes& free, Steps& steps) {
+                 StoragePlan& plan) {
+  Steps& steps = plan.steps;
   const std::string path = state.path_of(pool);
   if (const model::LogicalVolume* const lv = state.exists ? state.group.find(pool) : nullptr) {
     if (lv->role == model::LvRole::kThinPool) return {};
@@ -321,11 +322,18 @@ Status plan_pool(const GroupState& state, const std::string& pool, const std::st
                      path, new_name),
          {action::Lvm{{"lvrename", state.name, pool, new_name}}}});
   }
-  ASSIGN_OR_RETURN(const auto size, pool_size(size_option, free, state.group.extent_size));
+  ASSIGN_OR_RETURN(const auto size, pool_size(size_option, plan.free, state.group.extent_size));
   steps.push_back({"create-pool " + pool,
                    fmt::format("Create thin pool {} ({})", path, cli::format_size(size.data.value)),
                    {action::CreatePool{pool, size_option}}});
-  free.value -= size.data.value + 2 * size.metadata.value;
+  plan.free.value -= size.data.value + 2 * size.metadata.value;
+  model::LogicalVolume made;
+  made.name = pool;
+  made.role = model::LvRole::kThinPool;
+  made.size = size.data;
+  auto& volumes = plan.group.logical_volumes;
+  std::erase_if(volumes, [&pool](const model::LogicalVolume& lv) { return lv.name == pool; });
+  volumes.insert(std::ranges::lower_bound(volumes, pool, {}, &model::LogicalVolume::name), made);
   return {};
 }
 
@@ -413,11 +421,11 @@ Result<StoragePlan> plan_storage(const GroupState& state, const StorageRequest& 
   if (!plan.has_group)
     return fail(Code::kInvalidArgument,
                 "there is no volume group {}: pass --disk with an empty disk, --volume-group with "
-                "an existing group, or --loop 10Gi for a trial",
+                "a group that `vgs` lists, or --loop 10Gi for a trial",
                 state.name);
-  model::Bytes free = plan.group.free();
+  plan.free = plan.group.free();
   for (const std::string& pool : request.pools)
-    RETURN_IF_ERROR(plan_pool(state, pool, options.pool_size, free, plan.steps));
+    RETURN_IF_ERROR(plan_pool(state, pool, options.pool_size, plan));
   return plan;
 }
 

@@ -28,6 +28,8 @@ struct StoragePlan {
   Steps steps{};
   bool has_group = false;
   model::VolumeGroup group{};
+  // The space that remains beside the new pools, which `group` has without their extents.
+  model::Bytes free{};
 
   explicit StoragePlan(const GroupState& state) : has_group(state.exists), group(state.group) {
     if (!has_group) group.physical_volumes.clear();

@@ -41,7 +41,8 @@ class ServerModuleImpl final : public ServerModule {
         move_service_(backend_, host),
         vg_service_(backend_, host),
         owner_service_(backend_, host),
-        status_service_(backend_, host),
+        status_service_(backend_, host,
+                        setup.has_csi() ? std::optional{setup.csi().node_name()} : std::nullopt),
         volume_service_(backend_, host) {
     for (const internal::HiddenVolumesOfGroup& hidden : setup.hidden())
       backend_.hide(hidden.volume_group(), {hidden.names().begin(), hidden.names().end()});

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "lib/base/attributes.hpp"
+#include "lib/base/this_process.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/membership.hpp"
@@ -170,6 +171,8 @@ server::UnaryReactor* StatusService::GetStatus(server::Context* context,
   const server::CallRecord record = host_.record("GetStatus", *context, log::Priority::kDebug);
   return guarded(*context, record, [&] {
     *response = node_status(backend_, request->volumes());
+    if (node_name_)
+      response->set_node_name(node_name_->empty() ? node_name_or_host() : *node_name_);
     return respond(*context, record, {});
   });
 }

@@ -168,6 +168,11 @@ bool VolumeGroupWorker::work() {
 
 devmapper::BlockEvents VolumeGroupWorker::drain_uevents() {
   auto received = uevents_.drain();
+  // LVM refuses a disk from the moment when it becomes a path of a multipath device.
+  const auto is_multipath = [](const devmapper::BlockEvent& event) {
+    return event.dm_uuid.contains("mpath-");
+  };
+  if (received && std::ranges::any_of(received->events, is_multipath)) group_.doubt_access();
   if (received) return *std::move(received);
   log::warning(fmt::format("{}: uevents may be lost, so lvmd waits until udev is idle",
                            received.error().message),

@@ -19,8 +19,8 @@ namespace {
 constexpr std::size_t kMaxPrefix = 236;
 
 // Returns a unique name that begins with the object's name.
-std::string name_for(const LogicalVolume& object, EventSeries::Time now) {
-  std::string prefix = object.key.name.substr(0, kMaxPrefix);
+std::string name_for(const InvolvedObject& object, EventSeries::Time now) {
+  std::string prefix = object.name.substr(0, kMaxPrefix);
   while (!prefix.empty() && std::isalnum(static_cast<unsigned char>(prefix.back())) == 0)
     prefix.pop_back();
   return fmt::format("{}.{:016x}", prefix, now.time_since_epoch().count());
@@ -28,7 +28,7 @@ std::string name_for(const LogicalVolume& object, EventSeries::Time now) {
 
 }  // namespace
 
-std::optional<EventSeries> EventAggregator::add(const LogicalVolume& object, const Event& event,
+std::optional<EventSeries> EventAggregator::add(const InvolvedObject& object, const Event& event,
                                                 Time now) {
   const SeriesKey kind{object.uid, event.reason};
   const auto known = series_.find(kind);
@@ -47,7 +47,7 @@ std::optional<EventSeries> EventAggregator::add(const LogicalVolume& object, con
   return series;
 }
 
-void EventAggregator::forget(const LogicalVolume& object, const Event& event) {
+void EventAggregator::forget(const InvolvedObject& object, const Event& event) {
   series_.erase({object.uid, event.reason});
 }
 
@@ -69,21 +69,29 @@ constexpr std::size_t kMaxMessage = 1024;
 
 }  // namespace
 
+InvolvedObject involved(const LogicalVolume& volume) {
+  return {.api_version = fmt::format("{}/{}", to_string(volume.key.group), kVersion),
+          .kind = std::string{kKind},
+          .name = volume.key.name,
+          .uid = volume.uid,
+          .resource_version = volume.resource_version};
+}
+
 std::string events_path() { return fmt::format("/api/v1/namespaces/{}/events", kNamespace); }
 
 std::string event_path(const std::string& name) {
   return fmt::format("{}/{}", events_path(), percent_encode(name));
 }
 
-std::string event_json(const LogicalVolume& object, const Event& event, const EventSeries& series,
+std::string event_json(const InvolvedObject& object, const Event& event, const EventSeries& series,
                        const std::string& node_name) {
   return to_body({{"apiVersion", "v1"},
                   {"kind", "Event"},
                   {"metadata", {{"name", series.name}, {"namespace", kNamespace}}},
                   {"involvedObject",
-                   {{"apiVersion", fmt::format("{}/{}", to_string(object.key.group), kVersion)},
-                    {"kind", kKind},
-                    {"name", object.key.name},
+                   {{"apiVersion", object.api_version},
+                    {"kind", object.kind},
+                    {"name", object.name},
                     {"uid", object.uid},
                     {"resourceVersion", object.resource_version}}},
                   {"type", event.is_warning ? "Warning" : "Normal"},
@@ -108,7 +116,7 @@ EventSender::EventSender(const KubeOptions& options, int stop_fd)
       http_(options, stop_fd),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
-void EventSender::send(const LogicalVolume& object, const Event& event) {
+void EventSender::send(const InvolvedObject& object, const Event& event) {
   const std::lock_guard lock{mutex_};
   if (waiting_.size() >= kMaxWaiting) return;
   waiting_.push_back({object, event, std::chrono::system_clock::now()});

@@ -20,6 +20,17 @@
 
 namespace lvmd::reconciler::kube_store {
 
+// The cluster-scoped object that an event is about.
+struct InvolvedObject {
+  std::string api_version;
+  std::string kind;
+  std::string name;
+  std::string uid;
+  std::string resource_version{};
+};
+
+[[nodiscard]] InvolvedObject involved(const LogicalVolume& volume);
+
 // One Event object, which counts the events with the same involved object and reason.
 struct EventSeries {
   using Time = std::chrono::system_clock::time_point;
@@ -43,11 +54,11 @@ class EventAggregator {
   static constexpr std::size_t kMaxSeries = 1000;
 
   // Counts `event`. Returns the series to write, or nullopt if the series was written recently.
-  [[nodiscard]] std::optional<EventSeries> add(const LogicalVolume& object, const Event& event,
+  [[nodiscard]] std::optional<EventSeries> add(const InvolvedObject& object, const Event& event,
                                                Time now);
 
   // Discards the series, so that the next such event creates a new Event object.
-  void forget(const LogicalVolume& object, const Event& event);
+  void forget(const InvolvedObject& object, const Event& event);
 
  private:
   struct SeriesKey {
@@ -67,7 +78,7 @@ class EventAggregator {
 [[nodiscard]] std::string event_path(const std::string& name);
 
 // Returns the body of the request that creates the Event object.
-[[nodiscard]] std::string event_json(const LogicalVolume& object, const Event& event,
+[[nodiscard]] std::string event_json(const InvolvedObject& object, const Event& event,
                                      const EventSeries& series, const std::string& node_name);
 
 // Returns a patch that updates the count, the last timestamp and the message.
@@ -83,14 +94,14 @@ class EventSender {
   EventSender(const KubeOptions& options, int stop_fd);
 
   // Queues the event, or drops it if the queue is full [R-EVENT-2]. Never blocks. Thread-safe.
-  void send(const LogicalVolume& object, const Event& event);
+  void send(const InvolvedObject& object, const Event& event);
 
   // Drops the queued events and joins the thread. Raise the StopSignal first to cancel a request.
   void stop();
 
  private:
   struct QueuedEvent {
-    LogicalVolume object;
+    InvolvedObject object;
     Event event;
     EventAggregator::Time time;
   };

@@ -147,10 +147,15 @@ class KubeStore final : public VolumeStore {
   }
 
   void record_event(const LogicalVolume& object, const Event& event) override {
-    events_.send(object, event);
+    events_.send(involved(object), event);
   }
 
-  Status publish(const Capacity& capacity) override { return node_.publish(capacity); }
+  Status publish(const Capacity& capacity) override {
+    RETURN_IF_ERROR(node_.publish(capacity));
+    if (const auto event = node_.check_name(capacity.node_name))
+      events_.send({"v1", "Node", options_.node_name, node_.uid()}, *event);
+    return {};
+  }
 
  private:
   Result<LogicalVolume> patch(const Key& key, const std::string& path, const std::string& body) {

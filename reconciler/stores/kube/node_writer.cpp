@@ -1,5 +1,7 @@
 #include "reconciler/stores/kube/node_writer.hpp"
 
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -16,6 +18,25 @@ Status NodeWriter::publish(const Capacity& capacity) {
   const StringMap found = annotations().value_or(StringMap{});
   if (found == wanted) return {};
   return exchange({.method = "PATCH", .path = path, .body = capacity_patch(found, wanted)});
+}
+
+std::optional<Event> NodeWriter::check_name(const std::string& lvmd_name) const {
+  const std::lock_guard lock{mutex_};
+  std::string used = lvmd_name;
+  std::string label = "topology.topolvm.io/node";
+  for (const auto& [key, value] : node_.labels)
+    if (key.starts_with("topology.topolvm.") && value != node_name_) {
+      label = key;
+      used = value;
+    }
+  if (node_.uid.empty() || used.empty() || used == node_name_) return std::nullopt;
+  return Event{.is_warning = true,
+               .reason = "NodeNameMismatch",
+               .message = fmt::format(
+                   "lvmd calls this node {0}, so it gets no volumes: set csi.node-name in "
+                   "lvmd.yaml to {1}, run `kubectl label node {1} {2}-`, and then `systemctl "
+                   "restart lvmd` on the node",
+                   used, node_name_, label)};
 }
 
 std::string NodeWriter::uid() const {
@@ -40,7 +61,8 @@ Status NodeWriter::erase(const nlohmann::json& /*object*/) {
 
 NodeWriter::Node NodeWriter::node_from(const nlohmann::json& object) {
   return {.uid = string_member(member(object, "metadata"), "uid"),
-          .annotations = capacity_of(object)};
+          .annotations = capacity_of(object),
+          .labels = map_member(member(object, "metadata"), "labels")};
 }
 
 void NodeWriter::cache_node(const Node& node) {

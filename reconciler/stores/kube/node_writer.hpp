@@ -22,6 +22,10 @@ class NodeWriter final : public ResourceHandler {
   // cached. Only one thread at a time may call it.
   [[nodiscard]] Status publish(const Capacity& capacity);
 
+  // Returns a warning if `lvmd_name` or a topology label of the Node is set, and is not the name of
+  // the Node [R-CAP-6]. Thread-safe.
+  [[nodiscard]] std::optional<Event> check_name(const std::string& lvmd_name) const;
+
   // Returns the Node's metadata.uid, or "" if the Node is not known. Thread-safe.
   [[nodiscard]] std::string uid() const;
 
@@ -42,6 +46,7 @@ class NodeWriter final : public ResourceHandler {
     std::string uid{};
     // The capacity annotations. Empty if the Node does not exist or is not known [R-CAP-5].
     std::optional<StringMap> annotations{};
+    StringMap labels{};
   };
 
   [[nodiscard]] static Node node_from(const nlohmann::json& object);

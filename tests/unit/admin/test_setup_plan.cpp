@@ -153,8 +153,8 @@ TEST_CASE("an existing group gets its mirror through a degraded array [P-DISK-1]
 TEST_CASE("setup writes a valid configuration, and changes no existing one", "[admin]") {
   const cli::SetupOptions options{.kubernetes = true, .kubelet_root = "/srv/kubelet/"};
   const Settings settings = plan_settings(options, std::nullopt, {}).value();
-  const Steps steps = plan_service({}, settings, {100 * model::kGiB});
-  REQUIRE(outcome(steps) == "write-config, write-drop-in, start");
+  const Steps steps = plan_service({}, settings, StoragePlan{GroupState{}});
+  REQUIRE(outcome(steps) == "write-config, start");
   const auto parsed =
       config::parse_config(std::get<action::CreateFile>(steps[0].actions[0]).text, "lvmd.yaml");
   REQUIRE(parsed);
@@ -163,8 +163,33 @@ TEST_CASE("setup writes a valid configuration, and changes no existing one", "[a
   CHECK_FALSE(plan_settings({.volume_group = "other"}, parsed->config, {}));
   CHECK_FALSE(plan_settings({.thin_pool = "other"}, parsed->config, {}));
   CHECK_FALSE(plan_settings({.kubernetes = true, .kubelet_root = "/other"}, parsed->config, {}));
-  const std::set<std::string> units{kService, kCsiSocket};
-  CHECK(plan_service({true, true, units, units}, settings, {}).empty());
+  CHECK(plan_service({true, true, true}, settings, StoragePlan{GroupState{}}).empty());
+}
+
+TEST_CASE(
+    "the plan says what each class will offer in a group that the host has filled [P-DISK-15]",
+    "[admin]") {
+  GroupState state{.name = "pve", .exists = true};
+  constexpr std::uint64_t kExtentsPerGib = 256;
+  state.group.physical_volumes.push_back({.id = "pv",
+                                          .device = "/dev/a",
+                                          .size = {931 * kExtentsPerGib},
+                                          .free = {16 * kExtentsPerGib}});
+  model::LogicalVolume& data = state.group.logical_volumes.emplace_back();
+  data.name = "data";
+  data.role = model::LvRole::kThinPool;
+  data.size = {800 * model::kGiB};
+  const auto described = [&state](const cli::SetupOptions& options) {
+    const Settings settings = plan_settings(options, std::nullopt, {}).value();
+    const auto storage = plan_storage(state, {.options = options, .pools = settings.thin_pools});
+    return plan_service({}, settings, storage.value()).front().description;
+  };
+  const std::string usual = described({});
+  CAPTURE(usual);
+  CHECK(usual.contains("thick will offer 7.9Gi, and thin 40Gi in the pool pool0"));
+  CHECK(usual.contains("existing thin pool data (800Gi)"));
+  CHECK(described({.thin_pool = "data"}).ends_with("14Gi, and thin 3.9Ti in the pool data"));
+  CHECK(described({.pool_size = "100%"}).contains("thick will offer NOTHING"));
 }
 
 }  // namespace lvmd::admin::cases

@@ -6,8 +6,10 @@
 #include "lib/cli/output.hpp"
 #include "lib/cli/terminal.hpp"
 #include "lvmctl/doctor/bundle.hpp"
+#include "lvmctl/doctor/objects.hpp"
 #include "lvmctl/host/daemon.hpp"
 #include "lvmctl/host/host_config.hpp"
+#include "lvmctl/volumes/trim.hpp"
 #include "tests/catch_runner/catch.hpp"
 
 namespace lvmctl_cases {
@@ -71,6 +73,59 @@ TEST_CASE("a flag of kubelet is found in each form, and the last one counts", "[
   CHECK(cli::flag_value({"k3s", "agent", "--kubelet-arg=root-dir=/a"}, "root-dir") == "/a");
   CHECK(cli::flag_value({"k3s", "--kubelet-arg", "root-dir=/a"}, "root-dir") == "/a");
   CHECK(cli::flag_value({"kubelet", "--root-dirs=/a", "--root-dir"}, "root-dir").empty());
+}
+
+TEST_CASE("the configuration of k3s stands for flags [P-DISK-16]", "[lvmctl]") {
+  const auto flags = cli::flags_of_k3s_config(
+      "node-name: \"edge-1\"  # a comment\nkubelet-arg+:\n  - v=2\n  - root-dir=/a\nlabel: {a: "
+      "b}\n");
+  CHECK(cli::flag_value(flags, "node-name") == "edge-1");
+  CHECK(cli::flag_value(flags, "root-dir") == "/a");
+  for (const char* const text : {"", "a: [", "[a, b]", "word"})
+    CHECK(cli::flags_of_k3s_config(text).empty());
+}
+
+TEST_CASE("only a healthy volume in a pool with room is trimmed [P-TRIM-1]", "[lvmctl]") {
+  const std::string state = GENERATE("ok", "out_of_data_space", "read_only", "failed", "inactive");
+  const double percent = GENERATE(99.0, 100.0);
+  const std::string reason = GENERATE("", "FileSystemErrors");
+  ::lvmd::v1::VolumeGroupStatus group;
+  auto& pool = *group.add_thin_pools();
+  pool.set_name("pool");
+  pool.set_state(state);
+  pool.set_data_percent(percent);
+  auto& volume = *group.add_volumes();
+  volume.set_thin_pool("pool");
+  volume.mutable_condition()->set_reason(reason);
+  CHECK(cli::obstacle_to_trim(group, volume).empty() ==
+        (state == "ok" && percent < 100 && reason.empty()));
+}
+
+TEST_CASE("doctor names the objects of TopoLVM that lvmd would refuse [P-DISK-17]", "[lvmctl]") {
+  cli::HostConfig config;
+  config.device_classes = {"", "ssd"};
+  const auto problem = [&config](const char* fields) {
+    auto object = cli::Json::parse(R"({"kind": "StorageClass", "provisioner": "topolvm.io"})");
+    object.update(cli::Json::parse(fields));
+    const auto found = cli::problems_of_objects({{"items", cli::Json::array({object})}}, config);
+    if (!found) return found.error().message;
+    return found->empty() ? "" : found->front().message;
+  };
+  CHECK(problem("{}").empty());
+  CHECK(problem(R"({"parameters": {"topolvm.io/device-class": "ssd", "other": "x",
+                "csi.storage.k8s.io/fstype": "xfs"}, "mountOptions": ["noatime"]})")
+            .empty());
+  CHECK(problem(R"({"parameters": {"topolvm.io/device-class": "hdd"}})").contains("class hdd"));
+  CHECK(problem(R"({"parameters": {"topolvm.io/deviceClass": "ssd"}})").contains("unknown"));
+  CHECK(
+      problem(R"({"parameters": {"topolvm.io/lvcreate-option-class": "r"}})").contains("class r"));
+  CHECK(problem(R"({"parameters": {"csi.storage.k8s.io/fstype": "f2fs"}})").contains("f2fs"));
+  CHECK(problem(R"({"mountOptions": ["journal_path=/dev/a"]})").contains("journal_path"));
+  CHECK(problem(R"({"provisioner": "topolvm.cybozu.com"})").contains("would serve topolvm.io"));
+  CHECK(problem(R"({"provisioner": "other"})").contains("no object"));
+  CHECK(problem(R"({"kind": "PersistentVolume", "spec": {"csi": {"driver": "topolvm.io",
+                "fsType": "xfs"}, "mountOptions": ["logdev=/dev/a"]}})")
+            .contains("logdev"));
 }
 
 TEST_CASE("a volume is found by its name, path or claim, and is never guessed", "[lvmctl]") {

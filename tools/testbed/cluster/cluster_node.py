@@ -101,8 +101,7 @@ class ClusterNode:
 
     def power_off(self) -> None:
         """Cuts the power of the node, after the guest has flushed its writes to its disks."""
-        self.node.shell("systemctl --quiet enable containerd.service lvmd.socket lvmd.service "
-                        "lvmd-csi.socket && sync")
+        self.node.shell("systemctl --quiet enable containerd.service lvmd.socket lvmd.service && sync")
         self.is_on = False
         self.machine.power_off()
 

@@ -27,13 +27,11 @@ _METRICS = "/run/topolvm/metrics.sock"
 _SHOWN = ("nodes,csinodes,pods,persistentvolumes,persistentvolumeclaims,volumesnapshots,"
           "volumesnapshotcontents,volumeattachments,logicalvolumes.topolvm.io,"
           "csistoragecapacities,events")
-MAKE_GROUP = f"""
+GROUP = f"""
 set -e
 vgcreate -q {VOLUME_GROUP} /dev/disk/by-id/virtio-data0
 lvcreate -q -y --type thin-pool -L 2G -n pool {VOLUME_GROUP}
 """
-GROUP = f"{MAKE_GROUP}systemctl start lvmd-csi.socket\n"
-"""Makes the volume group, and opens lvmd's sockets for kubelet."""
 
 
 def lvmd_yaml(node: str = NODE) -> str:

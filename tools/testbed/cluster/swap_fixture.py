@@ -16,11 +16,11 @@ from . import cluster_node, csi_controller, installation, topolvm
 from .cluster_node import ClusterNode
 from .controller import Controller
 from .installation import DRIVER
-from .fixture import MAKE_GROUP, Fixture, lvmd_yaml
+from .fixture import GROUP, Fixture, lvmd_yaml
 from .fixtures import kept, say
 from .topolvm import TopolvmController, TopolvmNode
 
-LVMD_UNITS = "lvmd-csi.socket lvmd.socket lvmd-ro.socket lvmd.service"
+LVMD_UNITS = "lvmd.socket lvmd-ro.socket lvmd.service"
 _GONE_SECONDS = 240.0
 # What kubelet logs when it deregisters a driver, and when it registers one.
 _FORGETS = rf"DeRegisterPlugin request for plugin {DRIVER}"
@@ -39,7 +39,7 @@ class SwapFixture(Fixture):
         topolvm.install(self.plane, paths.CACHE / "go")
         installation.install_storage_classes(self.plane)
         own = self._start_machine()
-        own.node = Node(own.machine, MAKE_GROUP, lvmd_yaml(), start=False)
+        own.node = Node(own.machine, GROUP, lvmd_yaml(), start=False)
         self.nodes = [own]
         self.node, self.reconciler = own.node, own.reconciler
         self._topolvm_node = TopolvmNode(own.machine, self.plane)
@@ -136,7 +136,7 @@ class SwapFixture(Fixture):
         self.controller = self._topolvm_controller
 
     def is_lvmd(self) -> bool:
-        return self.node.run("systemctl is-active lvmd-csi.socket")[1] == "active"
+        return self.node.run("systemctl is-active lvmd.socket")[1] == "active"
 
     def gap(self) -> float:
         """The seconds without a registered driver in the last swap, according to kubelet's log."""

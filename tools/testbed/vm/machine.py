@@ -37,19 +37,21 @@ class Machine:
     installed in the VM as a package would be. `share`: a directory that is readable in the VM at
     /mnt, with its present content. `forward_ports`: maps ports of the host's loopback to ports
     of the guest. `processors`: at most `hardware.PROCESSORS`; the guest's kernel takes the others
-    offline. The thread that enters the context must not end before it: QEMU ends with that thread.
+    offline. `kernel_arguments` take effect at the next boot.
+    The thread that enters the context must not end before it: QEMU ends with that thread.
     """
 
     def __init__(
         self, snapshot: Snapshot, build_tree: Path | None = None, share: Path | None = None,
         forward_ports: Mapping[int, int] | None = None, progress: Report | None = None,
-        processors: int = hardware.PROCESSORS,
+        processors: int = hardware.PROCESSORS, kernel_arguments: str = "",
     ) -> None:
         self._snapshot = snapshot
         self._build_tree = build_tree
         self._share = share
         self._forward_ports = forward_ports
         self._processors = processors
+        self._kernel_arguments = kernel_arguments
         self._report = progress or (lambda message: None)
         self._qemu: qemu.Qemu | None = None
         self._agent: Agent | None = None
@@ -99,6 +101,7 @@ class Machine:
             self._snapshot.accelerator, media, discard_writes=True,
             forward_ports=self._forward_ports,
         )
+        arguments[arguments.index("-append") + 1] += f" {self._kernel_arguments}"
         arguments += ["-incoming", f"exec:cat {shlex.quote(str(self._snapshot.state))}"]
         self._qemu = qemu.Qemu(arguments, scratch / "console.log", scratch, media.architecture)
         deadline = time.monotonic() + RESTORE_SECONDS

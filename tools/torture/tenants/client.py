@@ -38,7 +38,7 @@ class Relay:
         try:
             process = self._idle.get_nowait()
         except queue.Empty:
-            process = subprocess.Popen(["/usr/lib/lvmd/tests/torture-client", "relay"], text=True,
+            process = subprocess.Popen(["/usr/libexec/lvmd/tests/torture-client", "relay"], text=True,
                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         socket = _CSI_SOCKET if method.startswith("csi.") else _SOCKET
         fields = {name: value() if callable(value) else value for name, value in request.items()}
@@ -141,6 +141,12 @@ class Client:
             if self.clock.calm_seconds(begin) > _TRANSFER_SECONDS:
                 raise Violation("stuck", f"the move of {name} does not end: {said}")
             self.clock.sleep(_LONGEST_PAUSE_SECONDS)
+
+    def trim(self) -> None:
+        """Trims the volumes of all tenants. It may fail, as long as their data stays."""
+        done = subprocess.run(["flock", "/run/torture-trim", "timeout", str(_TRANSFER_SECONDS), "lvmctl", "trim"],
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        self.journal.write("answer", call="trim", code=str(done.returncode), message=done.stdout, seconds=0)
 
     def remove(self, name: str, thin: bool) -> None:
         self.call("proto.LVService.RemoveLV", name=name, device_class=device_class(thin),

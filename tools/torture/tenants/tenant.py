@@ -105,6 +105,8 @@ class Tenant:
             self._sweep()
             self._create()
             return
+        if self._step.kind == "restage":
+            self._client.trim()
         self._unstage()
         self._stage()
         self._write()

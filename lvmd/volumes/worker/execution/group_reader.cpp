@@ -30,6 +30,7 @@ GroupReader::GroupReader(std::string volume_group, std::vector<std::string> lvm,
 Result<model::VgAccess> GroupReader::refresh_access() {
   const StepDeadline deadline{events_, fmt::format("vgs {}", volume_group_),
                               discovery_.next_limit() + kGrace};
+  is_in_doubt_ = false;
   access_ = discovery_.query(discovery_.next_limit());
   if (access_) {
     last_good_access_ = *access_;
@@ -50,7 +51,7 @@ Result<std::optional<UniqueFd>> GroupReader::try_lock_vg() {
 }
 
 model::VgState GroupReader::read() {
-  if (!access_) static_cast<void>(refresh_access());
+  if (!access_ || is_in_doubt_) static_cast<void>(refresh_access());
   if (!access_)
     return {.name = volume_group_,
             .observed_at = monotonic_now(),

@@ -25,6 +25,8 @@ class GroupReader {
   // Queries LVM for the VG's devices and system ID (P-STATE-7). Returns Unavailable if LVM cannot
   // use the VG or times out.
   [[nodiscard]] Result<model::VgAccess> refresh_access();
+  // Makes the next read() query LVM again, because the host may have changed [P-STATE-16].
+  void doubt_access() { is_in_doubt_ = true; }
   // Returns the result of the last refresh_access().
   [[nodiscard]] const Result<model::VgAccess>& access() const { return access_; }
 
@@ -45,6 +47,7 @@ class GroupReader {
   state::VgDiscovery discovery_;
   state::VgReader reader_;
   Result<model::VgAccess> access_;
+  bool is_in_doubt_ = false;
   // The result of the last query that succeeded.
   model::VgAccess last_good_access_;
 };

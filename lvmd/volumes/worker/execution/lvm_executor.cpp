@@ -55,6 +55,8 @@ Status LvmExecutor::run(const lvm::LvmCommand& command, const std::function<void
     return ran;
   }();
   scans_.postpone();
+  // LVM may no longer accept the devices, as after a change of its filters.
+  if (outcome && !outcome->succeeded()) group_.doubt_access();
   const auto took = std::chrono::duration_cast<std::chrono::microseconds>(
       std::chrono::steady_clock::now() - begin);
   if (lvm::udev_timeout_count() != waits_ended)

@@ -85,13 +85,13 @@ TEST_CASE("repeated events are aggregated and written at most once a minute [R-E
           "[reconciler][kube]") {
   EventAggregator aggregator;
   const Event failed{.is_warning = true, .reason = "CreateFailed", .message = "no space"};
-  const auto first = aggregator.add(object(), failed, kFirstEvent);
+  const auto first = aggregator.add(kube_store::involved(object()), failed, kFirstEvent);
   REQUIRE(first.has_value());
   CHECK_FALSE(first->exists);
   CHECK(first->count == 1);
-  CHECK_FALSE(aggregator.add(object(), failed, kFirstEvent + 1s));
-  CHECK_FALSE(aggregator.add(object(), failed, kFirstEvent + 59s));
-  const auto later = aggregator.add(object(), failed, kFirstEvent + 60s);
+  CHECK_FALSE(aggregator.add(kube_store::involved(object()), failed, kFirstEvent + 1s));
+  CHECK_FALSE(aggregator.add(kube_store::involved(object()), failed, kFirstEvent + 59s));
+  const auto later = aggregator.add(kube_store::involved(object()), failed, kFirstEvent + 60s);
   REQUIRE(later.has_value());
   CHECK(later->exists);
   CHECK(later->name == first->name);
@@ -104,14 +104,16 @@ TEST_CASE("another reason, another object and another hour begin a new series [R
           "[reconciler][kube]") {
   EventAggregator aggregator;
   const Event event{.reason = "Resized"};
-  REQUIRE(aggregator.add(object(), event, kFirstEvent));
+  REQUIRE(aggregator.add(kube_store::involved(object()), event, kFirstEvent));
   LogicalVolume other = object();
   other.uid = "uid-2";
-  CHECK_FALSE(aggregator.add(other, event, kFirstEvent + 1s)->exists);
-  CHECK_FALSE(aggregator.add(object(), {.reason = "Created"}, kFirstEvent + 2s)->exists);
-  CHECK_FALSE(aggregator.add(object(), event, kFirstEvent + 1h)->exists);
-  aggregator.forget(object(), event);
-  CHECK_FALSE(aggregator.add(object(), event, kFirstEvent + 1h + 1s)->exists);
+  CHECK_FALSE(aggregator.add(kube_store::involved(other), event, kFirstEvent + 1s)->exists);
+  CHECK_FALSE(
+      aggregator.add(kube_store::involved(object()), {.reason = "Created"}, kFirstEvent + 2s)
+          ->exists);
+  CHECK_FALSE(aggregator.add(kube_store::involved(object()), event, kFirstEvent + 1h)->exists);
+  aggregator.forget(kube_store::involved(object()), event);
+  CHECK_FALSE(aggregator.add(kube_store::involved(object()), event, kFirstEvent + 1h + 1s)->exists);
 }
 
 TEST_CASE("however many objects fail, the memory of their events is bounded [R-EVENT-2]",
@@ -120,21 +122,25 @@ TEST_CASE("however many objects fail, the memory of their events is bounded [R-E
   LogicalVolume volume = object();
   for (std::size_t i = 0; i <= EventAggregator::kMaxSeries; ++i) {
     volume.uid = std::to_string(i);
-    REQUIRE(aggregator.add(volume, {.reason = "CreateFailed"},
+    REQUIRE(aggregator.add(kube_store::involved(volume), {.reason = "CreateFailed"},
                            kFirstEvent + std::chrono::milliseconds{i}));
   }
   // The oldest had to go, the newest is known.
-  CHECK_FALSE(aggregator.add(volume, {.reason = "CreateFailed"}, kFirstEvent + 2s));
+  CHECK_FALSE(
+      aggregator.add(kube_store::involved(volume), {.reason = "CreateFailed"}, kFirstEvent + 2s));
   volume.uid = "0";
-  CHECK_FALSE(aggregator.add(volume, {.reason = "CreateFailed"}, kFirstEvent + 2s)->exists);
+  CHECK_FALSE(
+      aggregator.add(kube_store::involved(volume), {.reason = "CreateFailed"}, kFirstEvent + 2s)
+          ->exists);
 }
 
 TEST_CASE("an event is the API's object about the LogicalVolume [R-EVENT-3]",
           "[reconciler][kube]") {
   EventAggregator aggregator;
   const Event event{.is_warning = true, .reason = "CreateFailed", .message = "no space"};
-  const auto series = aggregator.add(object(), event, kFirstEvent);
-  const auto written = nlohmann::json::parse(event_json(object(), event, *series, "n1"));
+  const auto series = aggregator.add(kube_store::involved(object()), event, kFirstEvent);
+  const auto written =
+      nlohmann::json::parse(event_json(kube_store::involved(object()), event, *series, "n1"));
   CHECK(written["metadata"]["namespace"] == "default");
   CHECK(written["metadata"]["name"].get<std::string>().starts_with("data."));
   CHECK(written["involvedObject"] ==
@@ -155,10 +161,11 @@ TEST_CASE("long names and messages are cut to the API's limits [R-EVENT-3]", "[r
   LogicalVolume volume = object();
   volume.key.name = std::string(235, 'a') + "-" + std::string(17, 'b');
   const Event event{.reason = "CreateFailed", .message = std::string(1022, 'x') + "ééé"};
-  const auto series = aggregator.add(volume, event, kFirstEvent);
+  const auto series = aggregator.add(kube_store::involved(volume), event, kFirstEvent);
   CHECK(series->name.size() <= 253);
   CHECK(series->name.starts_with(std::string(235, 'a') + "."));
-  const auto written = nlohmann::json::parse(event_json(volume, event, *series, "n1"));
+  const auto written =
+      nlohmann::json::parse(event_json(kube_store::involved(volume), event, *series, "n1"));
   const auto message = written["message"].get<std::string>();
   CHECK(message.size() <= 1024);
   CHECK(message.ends_with("x..."));

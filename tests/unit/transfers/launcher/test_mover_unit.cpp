@@ -12,7 +12,7 @@ using namespace lvmd::transfers;
 
 namespace {
 
-constexpr const char* kProgram = "/usr/lib/lvmd/lvmd-mover";
+constexpr const char* kProgram = "/usr/libexec/lvmd/lvmd-mover";
 
 MoverUnit unit_of(const internal::MoverJob& job) {
   return mover_unit(job, kProgram, {.memory_mib = 256, .cpu_percent = 150, .io_weight = 20});

@@ -65,7 +65,7 @@ class MoversOnHost {
   [[nodiscard]] std::filesystem::path records() const { return directory.file("transfers"); }
   [[nodiscard]] Movers movers() {
     MoversSpec spec{.limits = {.max_running = 2},
-                    .program = "/usr/lib/lvmd/lvmd-mover",
+                    .program = "/usr/libexec/lvmd/lvmd-mover",
                     .settings = {},
                     .volume_groups = {"vg-0"},
                     .sysfs = directory.file("sys")};
