@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests import documents
 from tools.testbed import paths
 from tools.testbed.vm import Machine, Variant, ensure_snapshot
 
@@ -74,7 +75,7 @@ def test_with_selinux_enforcing_no_work_is_left_to_the_domain_of_systemd(tmp_pat
     """[P-CSI-2]. Debian's policy lets systemd do more than RHEL's, so this asserts the domains."""
     put_programs(tmp_path)
     with new_host(tmp_path, "security=selinux") as host:
-        host.machine.run(_ENFORCE, timeout=1800, check=True)
+        host.machine.run(f"cd /root && {documents.block('selinux-module')}{_ENFORCE}", timeout=1800, check=True)
         host.machine.reboot()
         assert host.shell("getenforce") == "Enforcing"
         host.ctl("setup --yes --volume-group vg --disk /dev/vdb --pool-size 256Mi --kubernetes")
@@ -87,6 +88,7 @@ def test_with_selinux_enforcing_no_work_is_left_to_the_domain_of_systemd(tmp_pat
         assert KUBELET not in host.shell("systemctl list-sockets --all")
         claim = host.pod()
         host.assert_works(claim)
+        assert "udev has not handled" not in host.shell("journalctl -u lvmd")
 
         with RestStore(host, "/mnt/rest-server") as store:
             variables = " ".join(f"{name}={value}" for name, value in store.environment.items())

@@ -19,7 +19,8 @@ using std::chrono_literals::operator""s;
 constexpr const char* kService = "org.freedesktop.systemd1";
 constexpr const char* kPath = "/org/freedesktop/systemd1";
 constexpr const char* kInterface = "org.freedesktop.systemd1.Manager";
-// For hosts without a message bus, as in systemctl.
+// The socket that systemctl uses as root. SELinux forbids the message bus to pass the job's
+// descriptor, and not every host has a bus.
 constexpr const char* kPrivateAddress = "unix:path=/run/systemd/private";
 
 constexpr auto kRequestTimeout = 60s;
@@ -155,25 +156,13 @@ void SystemdUnits::add(Request request) {
 
 Status SystemdUnits::open() {
   sd_bus* opened = nullptr;
-  int result = sd_bus_open_system_with_description(&opened, "lvmd");
+  int result = sd_bus_new(&opened);
   Bus bus{opened};
-  if (result < 0) {
-    bus.reset();
-    result = sd_bus_new(&opened);
-    if (result >= 0) {
-      bus.reset(opened);
-      result = sd_bus_set_address(opened, kPrivateAddress);
-    }
-    if (result >= 0) result = sd_bus_start(opened);
-  }
+  if (result >= 0) result = sd_bus_set_address(opened, kPrivateAddress);
+  if (result >= 0) result = sd_bus_start(opened);
   if (result >= 0)
     result = sd_bus_match_signal_async(bus.get(), nullptr, kService, kPath, kInterface,
                                        "JobRemoved", &on_job_removed, nullptr, this);
-  // systemd sends signals over the message bus only to subscribers.
-  if (result >= 0)
-    result = sd_bus_call_method_async(
-        bus.get(), nullptr, kService, kPath, kInterface, "Subscribe",
-        [](sd_bus_message*, void*, sd_bus_error*) { return 0; }, nullptr, "");
   RETURN_IF_ERROR(bus_status(result, "cannot communicate with systemd over D-Bus"));
   bus_ = std::move(bus);
   return {};
@@ -217,6 +206,8 @@ void SystemdUnits::process(Clock::time_point now) {
     else if (ready && !request.sent)
       if (auto sent = send(request); !sent) finish(request, sent);
   }
+  // On this socket, systemd reports each change of every unit and device.
+  if (requests_.empty()) bus_.reset();
 }
 
 Result<SystemdUnits::Message> SystemdUnits::build_message(const Request& request) const {
