@@ -8,13 +8,16 @@
 #include <optional>
 #include <span>
 
-#include "lib/api/class_parameters.hpp"
 #include "lib/api/names.hpp"
 #include "lib/api/quantity.hpp"
 
 namespace lvmd::controller {
 namespace {
 
+constexpr std::array<std::string_view, 2> kPrefixes{"topolvm.io/", "topolvm.cybozu.com/"};
+constexpr std::string_view kDeviceClass = "device-class";
+constexpr std::string_view kOptionClass = "lvcreate-option-class";
+constexpr std::string_view kFullCopy = "allow-full-copy";
 constexpr std::string_view kMode = "snapshotMode";
 constexpr std::string_view kOnline = "online";
 constexpr std::string_view kStorageName = "snapshotStorageName";
@@ -22,12 +25,26 @@ constexpr std::string_view kStorageName = "snapshotStorageName";
 constexpr std::array<std::string_view, 3> kSnapshotKeys{kMode, kStorageName,
                                                         "snapshotStorageNamespace"};
 
+std::vector<std::string_view> volume_keys() {
+  std::vector keys{kDeviceClass, kOptionClass, kFullCopy};
+  for (const AttributeKind& kind : kAttributeKinds) keys.push_back(kind.parameter);
+  for (const IoLimitKind& kind : kIoLimitKinds) keys.push_back(kind.parameter);
+  return keys;
+}
+
+// Returns the key without its prefix, or nullopt if it has neither TopoLVM prefix.
+std::optional<std::string_view> own_part(std::string_view key) {
+  for (const std::string_view prefix : kPrefixes)
+    if (key.starts_with(prefix)) return key.substr(prefix.size());
+  return std::nullopt;
+}
+
 using OwnParameters = std::map<std::string, std::string, std::less<>>;
 
 Result<OwnParameters> read(const ParameterMap& parameters, std::span<const std::string_view> keys) {
   OwnParameters found;
   for (const auto& [key, value] : parameters) {
-    const auto own = api::without_driver_prefix(key);
+    const auto own = own_part(key);
     if (!own) continue;
     if (std::ranges::count(keys, *own) == 0)
       return fail(Code::kInvalidArgument, "parameter {} is unknown: correct or remove it", key)
@@ -78,7 +95,7 @@ std::string claim_in(const ParameterMap& parameters) {
 }  // namespace
 
 Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters) {
-  ASSIGN_OR_RETURN(auto found, read(parameters, api::volume_parameters()));
+  ASSIGN_OR_RETURN(auto found, read(parameters, volume_keys()));
   VolumeAttributes attributes;
   for (const AttributeKind& kind : kAttributeKinds) {
     std::string& value = attributes.*kind.member;
@@ -89,15 +106,14 @@ Result<VolumeParameters> parse_volume_parameters(const ParameterMap& parameters)
     ASSIGN_OR_RETURN(const bool is_set, boolean_in(found, kind.parameter));
     value = is_set ? kind.true_value : "";
   }
-  ASSIGN_OR_RETURN(const bool allows_full_copy, boolean_in(found, api::kFullCopyParameter));
+  ASSIGN_OR_RETURN(const bool allows_full_copy, boolean_in(found, kFullCopy));
   ASSIGN_OR_RETURN(const auto limits, with_parameters({}, found));
-  return VolumeParameters{
-      .device_class = value_or_empty(found, api::kDeviceClassParameter),
-      .lvcreate_option_class = value_or_empty(found, api::kOptionClassParameter),
-      .claim = claim_in(parameters),
-      .attributes = std::move(attributes),
-      .io_limits = limits,
-      .allows_full_copy = allows_full_copy};
+  return VolumeParameters{.device_class = value_or_empty(found, kDeviceClass),
+                          .lvcreate_option_class = value_or_empty(found, kOptionClass),
+                          .claim = claim_in(parameters),
+                          .attributes = std::move(attributes),
+                          .io_limits = limits,
+                          .allows_full_copy = allows_full_copy};
 }
 
 std::vector<std::string_view> VolumeParameters::features() const {
@@ -110,14 +126,13 @@ std::int64_t VolumeParameters::overhead() const {
 
 Result<IoLimits> modified(IoLimits limits, const ParameterMap& mutable_parameters) {
   for (const auto& [key, value] : mutable_parameters)
-    if (std::ranges::count(kIoLimitKinds, api::without_driver_prefix(key).value_or(""),
-                           &IoLimitKind::parameter) == 0)
+    if (std::ranges::count(kIoLimitKinds, own_part(key).value_or(""), &IoLimitKind::parameter) == 0)
       return fail(Code::kInvalidArgument,
                   "mutable parameter {} is unknown: use topolvm.io/read-bytes-per-second, "
                   "write-bytes-per-second, read-iops or write-iops",
                   key)
           .about("mutable_parameters", key);
-  ASSIGN_OR_RETURN(const auto found, read(mutable_parameters, api::volume_parameters()));
+  ASSIGN_OR_RETURN(const auto found, read(mutable_parameters, volume_keys()));
   return with_parameters(limits, found);
 }
 

@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
-#include "lib/api/class_parameters.hpp"
 #include "lib/fs_types/mount_options.hpp"
 #include "lvmctl/cluster/scheduling.hpp"
 
@@ -26,21 +23,21 @@ Status check_mount(const std::string& type, const Json& options, const HostConfi
 }
 
 Status check_parameters(const Json& parameters, const HostConfig& config) {
-  std::string device_class;
+  bool names_class = false;
   for (const auto& [key, json] : parameters.items()) {
-    const auto own = api::without_driver_prefix(key);
-    if (!own) continue;
+    if (!key.starts_with("topolvm.io/") && !key.starts_with("topolvm.cybozu.com/")) continue;
     const std::string value = json.is_string() ? json.get<std::string>() : json.dump();
-    if (std::ranges::count(api::volume_parameters(), *own) == 0)
-      return fail(Code::kInvalidArgument, "its parameter {} is unknown", key);
-    if (*own == api::kDeviceClassParameter) device_class = value;
-    if (*own == api::kOptionClassParameter && !value.empty() &&
-        !config.option_classes.contains(value))
-      return fail(Code::kNotFound, "lvmd.yaml has no lvcreate option class {}", value);
+    const bool is_class = key.ends_with("/device-class");
+    if (!is_class && !key.ends_with("/lvcreate-option-class"))
+      return fail(Code::kInvalidArgument,
+                  "TopoLVM ignores its parameter {}, but lvmd would refuse or apply it", key);
+    if (value.empty()) continue;
+    if (!(is_class ? config.device_classes : config.option_classes).contains(value))
+      return fail(Code::kNotFound, "lvmd.yaml has no class {} for its parameter {}", value, key);
+    names_class = names_class || is_class;
   }
-  if (config.device_classes.contains(device_class)) return {};
-  return fail(Code::kNotFound, "lvmd.yaml has no device class {}",
-              device_class.empty() ? "that is the default" : device_class);
+  if (names_class || config.device_classes.contains("")) return {};
+  return fail(Code::kNotFound, "lvmd.yaml has no default device class");
 }
 
 }  // namespace
@@ -75,7 +72,8 @@ Result<std::vector<Mismatch>> problems_of_objects(const Json& list, const HostCo
                                       ? "add it, unless only other nodes serve this class"
                                       : "create the StorageClass again without it");
   }
-  if (!has_object) return fail(Code::kInvalidArgument, "has no object of TopoLVM's driver");
+  if (!has_object)
+    return fail(Code::kInvalidArgument, "is missing, or has no object of TopoLVM's driver");
   return problems;
 }
 

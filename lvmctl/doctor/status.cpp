@@ -74,6 +74,7 @@ Json group_json(const v1::VolumeGroupStatus& group) {
 
 Json overview_json(const Overview& overview) {
   Json json{{"version", overview.node.version()},
+            {"nodeName", overview.node.node_name()},
             {"volumeGroups", Json::array()},
             {"deviceClasses", Json::array()},
             {"jobs", Json::array()}};

@@ -122,7 +122,8 @@ Status setup(const cli::GlobalOptions& global, const cli::PlanOptions& plan,
                 config::kDefaultConfigPath);
   ASSIGN_OR_RETURN(const auto existing, read_config(global.config_path));
   const config::Config config = existing.value_or(config::Config{});
-  const cli::Kubelet kubelet = cli::find_kubelet();
+  cli::Kubelet kubelet = cli::find_kubelet();
+  if (!options.node_name.empty()) kubelet.node_name = options.node_name;
   ASSIGN_OR_RETURN(const auto settings, plan_settings(options, existing, kubelet));
   warn_of_options(options, kubelet, settings);
   const ServiceState service = read_service(existing.has_value());

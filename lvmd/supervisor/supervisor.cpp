@@ -96,6 +96,15 @@ std::vector<std::string> csi_socket_paths(const config::Config& config) {
   return {config.csi->socket_path(), config.csi->registration_socket_path()};
 }
 
+// A copy of kubelet's directory has files of these names too, but nothing listens on them.
+std::vector<std::pair<dev_t, ino_t>> csi_socket_files(const config::Config& config) {
+  std::vector<std::pair<dev_t, ino_t>> files;
+  for (const std::string& path : csi_socket_paths(config))
+    if (struct stat status{}; ::stat(path.c_str(), &status) == 0)
+      files.emplace_back(status.st_dev, status.st_ino);
+  return files;
+}
+
 void describe_csi(internal::ServerSetup& setup, const config::CsiSettings& csi) {
   describe_socket(setup, internal::ListeningSocket::CSI, csi.socket_path(), {});
   describe_socket(setup, internal::ListeningSocket::REGISTRATION, csi.registration_socket_path(),
@@ -240,11 +249,11 @@ class Loop {
     // Only systemd sets a watchdog. Without it, nothing would start lvmd again.
     if (!watchdog_ || stopping_ || Clock::now() < socket_check_) return;
     socket_check_ = Clock::now() + kSocketCheckInterval;
-    const auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
-    if (std::ranges::all_of(csi_socket_paths(config_), exists)) return;
-    exit_status_ = fail(Code::kUnavailable,
-                        "a CSI socket in {} was deleted: exiting so that lvmd can be restarted",
-                        config_.csi->kubelet_root);
+    if (csi_socket_files(config_) == csi_sockets_) return;
+    exit_status_ =
+        fail(Code::kUnavailable,
+             "a CSI socket in {} was deleted or replaced: exiting so that lvmd can be restarted",
+             config_.csi->kubelet_root);
     stop();
   }
 
@@ -335,6 +344,7 @@ class Loop {
   std::vector<std::string> waited_for_;
   Status exit_status_;
   Clock::time_point socket_check_{};
+  std::vector<std::pair<dev_t, ino_t>> csi_sockets_ = csi_socket_files(config_);
   bool announced_ = false;
   bool reloading_ = false;
   bool stopping_ = false;

@@ -64,6 +64,35 @@ def test_the_installer_takes_only_blank_disks_and_only_once(host: Host) -> None:
 
 
 @pytest.mark.long
+def test_the_installer_takes_no_disk_that_is_in_use_without_a_signature(host: Host) -> None:
+    """[P-DISK-18]"""
+    host.shell("touch /root/node && mount --bind /dev/vdb /root/node && losetup -f /dev/vdc && "
+               "systemd-run -q --service-type=exec bash -c 'exec sleep infinity <>/dev/vdd' && "
+               "modprobe scsi_debug dev_size_mb=128 add_host=2 vpd_use_hostno=0")
+    host.until("test -b /dev/sdb && udevadm settle")
+    assert set_up_node(host, "'--disk=/dev/disk/by-id/virtio-data[0-2]'")[1].startswith("No blank disk")
+    assert "paths to the same disk" in set_up_node(host, "'--disk=/dev/sd?'")[1]
+    assert host.shell("pvs") == ""
+
+
+@pytest.mark.long
+def test_the_installer_fails_on_a_node_that_serves_nothing_and_extends_no_other_group(host: Host) -> None:
+    """[P-DISK-18]"""
+    host.shell("vgcreate -q system /dev/vdb && lvcreate -q -y -l 100%FREE -n root system")
+    words = "--volume-group=system --pool-size=0 '--disk=/dev/disk/by-id/virtio-data*'"
+    for _ in range(2):
+        assert "has no space for volumes" in set_up_node(host, words)[1]
+    assert host.shell("pvs --noheadings -o pv_name") == "/dev/vdb"
+    host.shell("lvremove -q -y system/root")
+    assert set_up_node(host, words)[0] == 0
+    assert "serves node-1 instead of node-2" in set_up_node(host, f"{words} --node-name=node-2")[1]
+
+    # An administrator moves kubelet's directory to another file system. [P-COND-5]
+    host.shell(f"mount -t tmpfs none /media && cp -a {KUBELET}/. /media && mount --bind /media {KUBELET}")
+    host.until(f"grpcurl -plaintext unix://{KUBELET}/plugins/topolvm.io/csi.sock csi.v1.Identity/Probe")
+
+
+@pytest.mark.long
 def test_the_installer_finishes_a_setup_and_adds_no_disk_to_an_older_group(host: Host) -> None:
     """[P-DISK-18]"""
     disks = "'--disk=/dev/disk/by-id/virtio-data[01]' --pool-size=64Mi"

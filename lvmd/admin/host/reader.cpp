@@ -28,6 +28,22 @@
 namespace lvmd::admin {
 namespace {
 
+// Pods with raw block volumes, loop devices and databases do not open a disk exclusively.
+bool has_shared_user(dev_t disk) {
+  for (const auto& device : state::entries_of("/sys/block"))
+    if (state::device_number_of(first_line(device / "loop/backing_file")) == disk) return true;
+  const auto mounts = filesystem::describe_device_node_mounts(major(disk), minor(disk));
+  if (mounts && !mounts->empty()) return true;
+  // udev and other scanners have a disk open only for a moment.
+  constexpr int kLooks = 20;
+  for (int look = 0; look < kLooks; ++look) {
+    const auto processes = filesystem::processes_with_device({major(disk), minor(disk)});
+    if (!processes || processes->empty()) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds{250});
+  }
+  return true;
+}
+
 constexpr const char* kLvm = "lvm";
 constexpr std::chrono::seconds kQueryLimit{45};
 
@@ -218,6 +234,7 @@ class StateReader {
     disk.signatures = signatures_of(disk.node).value_or(std::set<std::string>{"unreadable"});
     disk.is_busy =
         !UniqueFd{::open(disk.node.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC)} && errno == EBUSY;
+    if (!disk.is_busy) disk.is_busy = has_shared_user(device.number);
     disk.is_read_only = first_line(device.directory / "ro") == "1";
     // Only LVM knows all its filters. In test mode it writes nothing.
     if (const auto tested =

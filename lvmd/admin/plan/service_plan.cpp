@@ -8,6 +8,7 @@
 
 #include "lib/api/names.hpp"
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/erasure.hpp"
 
 namespace lvmd::admin {
 namespace {
@@ -55,11 +56,14 @@ std::string describe_classes(const Settings& settings, const StoragePlan& storag
     const auto free =
         model::provisionable(storage.group, {.name = pool, .overprovision_ratio = kOverprovision});
     text += fmt::format(", and thin {} in the pool {}", offer(free.value_or(model::Bytes{})), pool);
+    if (const auto* const lv = storage.group.find(pool); lv != nullptr && model::skips_zeroing(*lv))
+      text += ". That pool does not zero new chunks, so its volumes can read each other's old data";
   }
   for (const model::LogicalVolume& lv : storage.group.logical_volumes)
     if (lv.role == model::LvRole::kThinPool && !settings.thin_pools.contains(lv.name))
       text += fmt::format(
-          ". lvmd will not use the existing thin pool {0} ({1}): to share that pool, pass "
+          ". lvmd will not use the existing thin pool {0} ({1}): to share that pool and let lvmd "
+          "extend it, pass "
           "--thin-pool {0}",
           lv.name, cli::format_size(lv.size.value));
   return text;

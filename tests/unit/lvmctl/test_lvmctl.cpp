@@ -116,7 +116,7 @@ TEST_CASE("doctor names the objects of TopoLVM that lvmd would refuse [P-DISK-17
                 "csi.storage.k8s.io/fstype": "xfs"}, "mountOptions": ["noatime"]})")
             .empty());
   CHECK(problem(R"({"parameters": {"topolvm.io/device-class": "hdd"}})").contains("class hdd"));
-  CHECK(problem(R"({"parameters": {"topolvm.io/deviceClass": "ssd"}})").contains("unknown"));
+  CHECK(problem(R"({"parameters": {"topolvm.io/deviceClass": "ssd"}})").contains("ignores"));
   CHECK(
       problem(R"({"parameters": {"topolvm.io/lvcreate-option-class": "r"}})").contains("class r"));
   CHECK(problem(R"({"parameters": {"csi.storage.k8s.io/fstype": "f2fs"}})").contains("f2fs"));
