@@ -8,6 +8,14 @@
 namespace lvmd::cli {
 namespace {
 
+// csi-provisioner still accepts the two older keys.
+std::string fs_type_of(const Json& object) {
+  const Json& parameters = at(object, "/parameters");
+  for (const char* const key : {"csi.storage.k8s.io/fstype", "fstype", "fsType"})
+    if (parameters.contains(key) && parameters[key].is_string()) return parameters[key];
+  return text_at(object, "/spec/csi/fsType");
+}
+
 Status check_mount(const std::string& type, const Json& options, const HostConfig::Csi& csi) {
   const fs_types::FsType* const known =
       type.empty() ? &fs_types::default_type() : fs_types::find(fs_types::driver_of(type));
@@ -60,11 +68,8 @@ Result<std::vector<Mismatch>> problems_of_objects(const Json& list, const HostCo
       note(fmt::format("it has the driver {}, but lvmd would serve {}", driver, csi.driver_name),
            "set csi.driver-name in lvmd.yaml");
     const Json& parameters = at(object, "/parameters");
-    std::string type = text_at(object, "/spec/csi/fsType");
-    for (const char* const key : {"fstype", "fsType", "csi.storage.k8s.io/fstype"})
-      if (parameters.contains(key) && parameters[key].is_string()) type = parameters[key];
     const Json& options = at(object, is_class ? "/mountOptions" : "/spec/mountOptions");
-    if (const Status mounts = check_mount(type, options, csi);
+    if (const Status mounts = check_mount(fs_type_of(object), options, csi);
         !mounts && text_at(object, "/spec/volumeMode") != "Block")
       note(mounts.error().message, "correct the object or lvmd.yaml before you switch");
     if (const Status known = is_class ? check_parameters(parameters, config) : Status{}; !known)
