@@ -48,7 +48,8 @@ std::vector<std::string> k3s_arguments(std::vector<std::string> variables,
     std::ranges::move(split(text), std::back_inserter(variables));
   }
   std::string file = flag_value(arguments, "config");
-  if (const auto flag = std::ranges::find(arguments, "-c"); arguments.end() - flag > 1)
+  if (const auto flag = std::ranges::find(arguments, "-c");
+      arguments.end() - flag > 1 && exists(*std::next(flag)))
     file = *std::next(flag);
   if (file.empty()) file = flag_value(variables, "K3S_CONFIG_FILE");
   std::vector<std::string> all{"--node-name=" + flag_value(variables, "K3S_NODE_NAME")};

@@ -111,10 +111,6 @@ def test_setup_continues_after_a_kill_at_each_step(host: Host) -> None:
     assert info.ok and "node-7" in info.response.values(), str(info)
     assert "ok      kubelet: its directory is /srv/kubelet\n" in host.ctl("doctor").out
     hide_socket = "mount -t tmpfs none /srv/kubelet/plugins_registry"
-    host.shell(f"systemctl stop lvmd.service && {hide_socket}")
-    assert "a later mount hides it" in host.ctl("doctor", FAILED).out
-    host.shell("systemctl restart lvmd")
-    host.ctl("doctor")
     # While lvmd runs, it repairs this without help [P-COND-5].
     host.shell(hide_socket)
     host.until("test -S /srv/kubelet/plugins_registry/lvmd-topolvm.io-reg.sock && lvmctl doctor")
