@@ -17,21 +17,22 @@ namespace lvmd::cli {
 namespace {
 
 // fstrim(8) takes a path, and would trim the host's file system if kubelet unmounted the volume
-// meanwhile. So this makes its ioctl on a descriptor. Returns false if nothing can be trimmed.
-Result<bool> trim_file_system(const std::vector<Mount>& mounts) {
+// meanwhile. So this makes its ioctl on a descriptor. Returns the outcome, for the user.
+Result<std::string> trim_file_system(const std::vector<Mount>& mounts) {
   for (const Mount& mount : mounts) {
     const UniqueFd root{::open(mount.target.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    if (!root && errno != ENOENT) return fail_errno(errno, mount.target);
     struct statx status{};
     if (!root || ::statx(root.get(), "", AT_EMPTY_PATH, STATX_MNT_ID, &status) != 0 ||
         status.stx_mnt_id != mount.id)
       continue;
     fstrim_range range{.start = 0, .len = std::numeric_limits<std::uint64_t>::max(), .minlen = 0};
-    if (::ioctl(root.get(), FITRIM, &range) == 0) return true;
+    if (::ioctl(root.get(), FITRIM, &range) == 0) return "trimmed";
     // The pool ignores discards, or the file system is read-only.
-    if (errno == EOPNOTSUPP || errno == EROFS) return false;
+    if (errno == EOPNOTSUPP || errno == EROFS) return "skipped, because it accepts no discards";
     return fail_errno(errno, mount.target);
   }
-  return false;
+  return "skipped, because it is unmounted or another mount covers it";
 }
 
 // Reads the state again, because the volumes before this one may have taken minutes.
@@ -45,9 +46,8 @@ Status trim_volume(Daemon& daemon, const std::string& path) {
         return {};
       }
       ASSIGN_OR_RETURN(const auto mounts, mounts_of(volume));
-      ASSIGN_OR_RETURN(const bool is_trimmed, trim_file_system(mounts));
-      print(fmt::format("{}: {}\n", path,
-                        is_trimmed ? "trimmed" : "skipped, because it accepts no discards"));
+      ASSIGN_OR_RETURN(const std::string outcome, trim_file_system(mounts));
+      print(fmt::format("{}: {}\n", path, outcome));
     }
   return {};
 }

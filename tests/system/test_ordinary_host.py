@@ -137,7 +137,7 @@ def test_a_trim_reaches_all_file_systems_but_no_other_mount_and_no_full_pool() -
         host.shell(f"mount --bind / {MOUNTS}/covered")
         lines = host.ctl("trim").out.splitlines()
         assert sorted(lines) == sorted([*(f"vg/{claim.name}: trimmed" for claim in claims),
-                                        "vg/covered: skipped, because it accepts no discards"])
+                                        "vg/covered: skipped, because it is unmounted or another mount covers it"])
         for claim, size in zip(claims, before):
             assert allocated(host, claim.name) < size - 40 * MIB
             host.assert_works(claim)
