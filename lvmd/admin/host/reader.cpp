@@ -239,8 +239,10 @@ class StateReader {
     // Only LVM knows all its filters. In test mode it writes nothing.
     if (const auto tested =
             discovery_.run_query(host_, {"pvcreate", "--test", disk.node}, kQueryLimit);
-        !tested)
+        !tested) {
       disk.lvm_refusal = tested.error().message;
+      std::ranges::replace(disk.lvm_refusal, '\n', ' ');
+    }
     return {};
   }
 
