@@ -219,15 +219,15 @@ class Swap(ClaimCase):
         self.delete_pod(claim.name)
 
     def check_stopped_lvmd(self, claim: Claim) -> None:
-        """While systemd holds the sockets, a stopped lvmd starts with kubelet's next call."""
-        self.fixture.reconciler.stop()  # It calls lvmd, too.
+        """A pod waits for a stopped lvmd, and the staging mounts stay while lvmd runs."""
+        self.fixture.reconciler.stop()  # Its calls would start lvmd.
         self.fixture.node.shell("systemctl stop lvmd.service")
-        self.assertEqual(self.fixture.node.run("systemctl is-active lvmd.service")[1], "inactive")
         name = f"{self.name}-call"
-        self.run_pod(objects.pod(name, "sleep infinity", {PATH: claim.name}))
-        self.assertEqual(self.fixture.node.run("systemctl is-active lvmd.service")[1], "active")
+        self.create(objects.pod(name, "sleep infinity", {PATH: claim.name}))
+        self.wait_for_event(self.pod(name)["metadata"]["uid"], "FailedMount", _NOT_REGISTERED)
+        self.fixture.node.shell("systemctl start lvmd.service")
+        self.wait_for_pod(name)
         self.delete_pod(name)
-        self.fixture.node.shell("systemctl stop lvmd.service")
         code, output = self.fixture.node.run("lvmd csi release-staging")
         self.assertEqual(code, 1, output)
         self.assertIn("systemctl stop", output)
