@@ -44,6 +44,7 @@ nav:
           - guides/full-pool.md
           - guides/backup-volumes.md
           - guides/restore-on-new-host.md
+          - guides/undelete.md
           - guides/erase.md
           - guides/configure-by-hand.md
           - guides/manifests.md

@@ -27,6 +27,7 @@ lvmctl = static_library(
   'volumes/listing.cpp',
   'volumes/move.cpp',
   'volumes/move_plan.cpp',
+  'volumes/removed.cpp',
   'volumes/trim.cpp',
   'volumes/usage.cpp',
   'volumes/volumes.cpp',

@@ -12,12 +12,15 @@ device-classes:
     spare-gb: 1
     # lvmd overwrites a removed volume, so that the next one cannot read its data.
     erase: zero
+    # Until then, `lvmctl undelete` can bring the volume back.
+    keep-removed: 24h
 
   # Thin volumes take space from a pool when they are written. Snapshots and clones need them.
   - name: thin
     volume-group: vg0
     type: thin
     erase: zero
+    keep-removed: 24h
     thin-pool:
       name: pool0
       # The sizes of all volumes together may be this multiple of the pool's size.

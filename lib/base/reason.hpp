@@ -108,6 +108,8 @@ inline constexpr std::string_view kMountUnderWay = "MOUNT_UNDER_WAY";
 inline constexpr std::string_view kRestoreUnderWay = "RESTORE_UNDER_WAY";
 // The thick volume has a temporary snapshot.
 inline constexpr std::string_view kBackupUnderWay = "BACKUP_UNDER_WAY";
+// The space that a change needs belongs to removed volumes that are being erased.
+inline constexpr std::string_view kErasureUnderWay = "ERASURE_UNDER_WAY";
 // The mover is the process that copies the data of a transfer.
 inline constexpr std::string_view kMoverNotStarted = "MOVER_NOT_STARTED";
 // A file system of the host is full or read-only.

@@ -92,6 +92,7 @@ CommandLine::CommandLine() {
   add_admin_commands(app_, admin_);
   add_host_commands();
   add_volume_commands();
+  add_removed_commands();
   add_move_commands();
   add_backup_commands();
   CLI::App& completion = command(app_, "completion", "print the completion script for a shell",
@@ -124,8 +125,10 @@ void CommandLine::add_volume_commands() {
   const auto add_force = [](CLI::App& app, bool& force) {
     app.add_flag("--force", force, "accept a volume of Kubernetes or of the host");
   };
-  add_class(command(app_, "list", "list the volumes", &list_volumes, listed_class_), listed_class_,
-            "only those of this class");
+  CLI::App& list =
+      command(app_, "list", "list the volumes", &list_volumes, listed_class_, lists_removed_);
+  add_class(list, listed_class_, "only those of this class");
+  list.add_flag("--removed", lists_removed_, "list the removed volumes that lvmd still keeps");
   add_volume(command(app_, "describe", "show the details of a volume", &describe_volume, volume_),
              volume_);
 
@@ -194,6 +197,19 @@ void CommandLine::add_volume_commands() {
   passphrase
       .add_option("--new-key-file", passphrase_.new_key_file, "the same for the new passphrase")
       ->type_name("FILE");
+}
+
+void CommandLine::add_removed_commands() {
+  const std::string help = "an ID, NAME or NAMESPACE/CLAIM from `lvmctl list --removed`";
+  CLI::App& undelete =
+      command(app_, "undelete", "bring removed volumes back", &undelete_volumes, removed_);
+  undelete.add_option("REMOVED", removed_.volumes, help)->required();
+  undelete.add_option("--name", removed_.new_name, "default: the former name")->type_name("NAME");
+  CLI::App& release =
+      command(app_, "release", "destroy removed volumes now", &release_volumes, removed_);
+  release.add_option("REMOVED", removed_.volumes, help);
+  release.add_flag("--all", removed_.all, "release all removed volumes");
+  add_yes(release, removed_.yes);
 }
 
 void CommandLine::add_move_commands() {

@@ -12,6 +12,7 @@
 #include "lvmctl/cluster/export.hpp"
 #include "lvmctl/cluster/retirement.hpp"
 #include "lvmctl/volumes/move.hpp"
+#include "lvmctl/volumes/removed.hpp"
 #include "lvmctl/volumes/volumes.hpp"
 
 namespace lvmd::cli {
@@ -33,6 +34,7 @@ class CommandLine {
   void add_repository(CLI::App& app);
   void add_host_commands();
   void add_volume_commands();
+  void add_removed_commands();
   void add_move_commands();
   void add_backup_commands();
   void add_export_commands(CLI::App& backup);
@@ -47,12 +49,14 @@ class CommandLine {
   std::string objects_;
   std::string shell_;
   std::string listed_class_;
+  bool lists_removed_ = false;
   std::string volume_;
   CreateOptions create_;
   ResizeOptions resize_;
   CopyOptions copy_;
   RevertOptions revert_;
   RemoveOptions remove_;
+  RemovedOptions removed_;
   MountOptions mount_;
   LimitOptions limit_;
   PassphraseOptions passphrase_;

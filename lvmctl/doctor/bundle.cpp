@@ -19,6 +19,7 @@ namespace {
 constexpr std::string_view kPublicKeys =
     " socket-name socket-group metrics-address mount-roots strict transfers csi device-classes"
     " lvcreate-option-classes name volume-group default spare-gb erase erase-rate-mib type stripe"
+    " keep-removed"
     " stripe-size lvcreate-options thin-pool overprovision-ratio data-high-water-percent"
     " metadata-high-water-percent options restic local-roots memory-mib cpu-percent io-weight"
     " max-running driver-name node-name kubelet-root max-volumes extra-mount-options << "

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "lvmctl/volumes/removed.hpp"
 #include "lvmctl/volumes/usage.hpp"
 #include "lvmctl/volumes/volumes.hpp"
 
@@ -46,7 +47,6 @@ Json volume_json(const Volume& volume, const Usage& usage) {
   const auto number = [](std::optional<std::uint64_t> bytes) {
     return bytes ? Json(*bytes) : Json();
   };
-  const std::size_t slash = status.claim().find('/');
   Json object{{"name", volume.name()},
               {"deviceClass", status.device_class()},
               {"volumeGroup", volume.volume_group},
@@ -67,10 +67,7 @@ Json volume_json(const Volume& volume, const Usage& usage) {
   object["condition"] = condition_json(status.condition());
   object["ioLimits"] = status.io_limits();
   object["mounts"] = targets_of(usage);
-  object["claim"] = slash == std::string::npos
-                        ? Json()
-                        : Json{{"namespace", status.claim().substr(0, slash)},
-                               {"name", status.claim().substr(slash + 1)}};
+  object["claim"] = claim_json(status.claim());
   object["owner"] = status.owner();
   object["tags"] = std::vector<std::string>{status.tags().begin(), status.tags().end()};
   return object;
@@ -184,6 +181,12 @@ void print_volumes(const v1::NodeStatus& node, const Mounts& mounts,
 
 }  // namespace
 
+Json claim_json(const std::string& claim) {
+  const std::size_t slash = claim.find('/');
+  if (slash == std::string::npos) return {};
+  return {{"namespace", claim.substr(0, slash)}, {"name", claim.substr(slash + 1)}};
+}
+
 Status report(Daemon& daemon, const GlobalOptions& global, const client::VolumeName& volume,
               std::string_view sentence) {
   if (is_structured(global.format)) return print_volume(daemon, global.format, volume);
@@ -197,7 +200,7 @@ Status describe_volume(const GlobalOptions& global, const std::string& name) {
   return print_volume(daemon, global.format, {name, ""});
 }
 
-Status list_volumes(const GlobalOptions& global, const std::string& only_class) {
+Status list_volumes(const GlobalOptions& global, const std::string& only_class, bool removed) {
   ASSIGN_OR_RETURN(auto daemon, connect(global, Daemon::Access::kRead));
   ASSIGN_OR_RETURN(const auto node, examined_status(daemon));
   std::string only_group;
@@ -206,7 +209,10 @@ Status list_volumes(const GlobalOptions& global, const std::string& only_class) 
     only_group = device_class.volume_group();
   }
   ASSIGN_OR_RETURN(const auto mounts, read_mounts());
-  print_volumes(node, mounts, only_class, global.format);
+  if (removed)
+    print_removed(node, only_class, global.format);
+  else
+    print_volumes(node, mounts, only_class, global.format);
   for (const v1::VolumeGroupStatus& group : node.volume_groups())
     if (group.disks().empty() && (only_group.empty() || only_group == group.name()))
       return fail(Code::kUnavailable, "the list lacks the volumes of volume group {}: {}",

@@ -19,6 +19,7 @@
 #include "lib/cli/terminal.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmctl/volumes/features.hpp"
+#include "lvmctl/volumes/removed.hpp"
 #include "lvmctl/volumes/usage.hpp"
 #include "lvmd.grpc.pb.h"
 #include "lvmd/v1/mount.grpc.pb.h"
@@ -307,8 +308,12 @@ Status remove_volume(const GlobalOptions& global, const RemoveOptions& options) 
   if (is_structured(global.format))
     print(serialize({{"name", volume.name()}}, global.format));
   else
-    print(global.format == Format::kName ? volume.name() + "\n"
-                                         : fmt::format("Removed volume {}.\n", volume.name()));
+    print(global.format == Format::kName
+              ? volume.name() + "\n"
+              : fmt::format(
+                    "Removed volume {}.{}\n", volume.name(),
+                    how_to_undo(daemon.status(/*with_volumes=*/true).value_or(v1::NodeStatus{}),
+                                volume)));
   return {};
 }
 

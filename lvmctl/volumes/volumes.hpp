@@ -6,13 +6,18 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/cli/output.hpp"
 #include "lib/client/volume_service.hpp"
 #include "lvmctl/volumes/features.hpp"
 
 namespace lvmd::cli {
 
-// Lists the volumes of all classes if `only_class` is empty.
-[[nodiscard]] Status list_volumes(const GlobalOptions& global, const std::string& only_class);
+// Returns null unless `claim` is NAMESPACE/NAME.
+[[nodiscard]] Json claim_json(const std::string& claim);
+
+// Lists the volumes, or the removed ones. An empty `only_class` means all classes.
+[[nodiscard]] Status list_volumes(const GlobalOptions& global, const std::string& only_class,
+                                  bool removed);
 [[nodiscard]] Status describe_volume(const GlobalOptions& global, const std::string& name);
 
 struct CreateOptions {

@@ -13,6 +13,7 @@
 #include "lvmd/admin/plan/repair_plan.hpp"
 #include "lvmd/config/config_file.hpp"
 #include "lvmd/model/condition.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/tags.hpp"
 
 namespace lvmd::admin {
@@ -198,7 +199,8 @@ class Commands {
     std::string damaged;
     for (const model::LogicalVolume& lv : state.group.logical_volumes)
       if (const auto claim = model::claim_of(lv.tags);
-          lv.pool == pool.name && model::find_value(lv.tags, model::kDamagedKey))
+          lv.pool == pool.name && !model::is_removed(lv) &&
+          model::find_value(lv.tags, model::kDamagedKey))
         damaged += fmt::format("\n  {}{}{}: {}", lv.name, claim ? " of the claim " : "",
                                claim.value_or(""), condition_of_damage(state.group, lv).message);
     if (damaged.empty()) return {};

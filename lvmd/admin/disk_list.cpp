@@ -57,7 +57,7 @@ Json describe_pv(const GroupState& state, std::uint32_t index) {
     if (record.id == pv.id && pv.paths.empty()) names = record;
   Json volumes = Json::array();
   for (const model::LogicalVolume& lv : group.logical_volumes)
-    if (lv.is_visible() && !model::erasure_of(lv) && lv.role != model::LvRole::kThinPool &&
+    if (lv.is_visible() && !model::is_removed(lv) && lv.role != model::LvRole::kThinPool &&
         std::ranges::binary_search(lv.disks, index))
       volumes.push_back({{"name", lv.name},
                          {"claim", model::claim_of(lv.tags).value_or("")},

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "lib/api/quantity.hpp"
+#include "lib/base/duration.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/config/option_rules.hpp"
@@ -270,6 +271,13 @@ void read_erase(YamlMapping& mapping, DeviceClass& device_class) {
   }
 }
 
+void read_keep_removed(YamlMapping& mapping, DeviceClass& device_class) {
+  if (const auto time = parse_duration(mapping.text("keep-removed").value_or("0s")))
+    device_class.keep_removed = std::chrono::ceil<std::chrono::seconds>(*time);
+  else
+    mapping.error("keep-removed", time.error().message);
+}
+
 void read_backup_reserve(YamlMapping& mapping, DeviceClass& device_class) {
   const auto percent = mapping.whole_number("backup-reserve-percent", 100);
   if (!percent) return;
@@ -287,6 +295,7 @@ DeviceClass read_device_class(YamlMapping& mapping) {
   read_backup_reserve(mapping, device_class);
   read_spare(mapping, device_class);
   read_erase(mapping, device_class);
+  read_keep_removed(mapping, device_class);
   mapping.report_unknown_keys();
   return device_class;
 }

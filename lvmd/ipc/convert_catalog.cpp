@@ -76,6 +76,7 @@ Result<model::DeviceClass> device_class_from(const internal::DeviceClass& from) 
   to.erase = erase.value_or(model::Erase::kNone);
   if (from.erase_rate_mib() != 0) to.erase_rate_mib = from.erase_rate_mib();
   if (from.backup_reserve_percent() != 0) to.backup_reserve_percent = from.backup_reserve_percent();
+  to.keep_removed = std::chrono::seconds{from.keep_removed_seconds()};
   if (from.has_thin_pool()) {
     ASSIGN_OR_RETURN(to.thin_pool, thin_pool_from(from.thin_pool(), from.name()));
   }
@@ -125,6 +126,7 @@ internal::ClassCatalog to_proto(const model::ClassCatalog& catalog) {
     item.set_erase(std::string{model::name_of(from.erase)});
     item.set_erase_rate_mib(from.erase_rate_mib);
     item.set_backup_reserve_percent(from.backup_reserve_percent);
+    item.set_keep_removed_seconds(from.keep_removed.count());
     if (from.thin_pool) fill(*item.mutable_thin_pool(), *from.thin_pool);
   }
   for (const model::MkfsOptionClass& from : catalog.mkfs_option_classes)

@@ -128,6 +128,7 @@ internal::LogicalVolume to_proto(const model::LogicalVolume& lv) {
   to.set_redundancy(theirs_of(kRedundancies, lv.redundancy));
   to.set_partial(lv.partial);
   to.mutable_disks()->Assign(lv.disks.begin(), lv.disks.end());
+  to.mutable_extents()->insert(lv.extents.begin(), lv.extents.end());
   to.set_disk_access(std::to_underlying(lv.disk_access));
   to.set_activation_failed(lv.activation_failed);
   return to;
@@ -158,6 +159,7 @@ Result<model::LogicalVolume> from_proto(const internal::LogicalVolume& from) {
       .redundancy = ours_of(kRedundancies, from.redundancy()),
       .partial = from.partial(),
       .disks = {from.disks().begin(), from.disks().end()},
+      .extents = {from.extents().begin(), from.extents().end()},
       .disk_access = static_cast<model::DiskAccess>(from.disk_access()),
       .activation_failed = from.activation_failed(),
   };

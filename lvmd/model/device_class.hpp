@@ -2,6 +2,7 @@
 // class) or thin pool (thin class) in which lvmd creates volumes.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -67,6 +68,8 @@ struct DeviceClass {
   std::uint32_t erase_rate_mib = kDefaultEraseRateMib;
   // The space of a thick volume's temporary snapshot, in percent of the volume [P-SNAP-16].
   std::uint32_t backup_reserve_percent = 20;
+  // How long a removed volume is kept; 0 for not at all [P-KEEP-1].
+  std::chrono::seconds keep_removed{0};
 
   [[nodiscard]] bool is_thin() const { return thin_pool.has_value(); }
 

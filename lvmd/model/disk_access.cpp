@@ -76,6 +76,8 @@ class AccessVisitor {
       lv.disks.insert(lv.disks.end(), part->disks.begin(), part->disks.end());
       lv.disk_access = std::max(lv.disk_access, part->disk_access);
       if (part->role == LvRole::kThinPool) continue;
+      if (part->part_of == lv.name)
+        for (const auto& [disk, count] : part->extents) lv.extents[disk] += count;
       lv.has_stale_table = lv.has_stale_table || part->has_stale_table;
       lv.is_moving = lv.is_moving || part->is_moving;
     }

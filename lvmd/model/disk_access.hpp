@@ -8,8 +8,9 @@
 
 namespace lvmd::model {
 
-// Sets `disk_access`, `is_moving` and `has_failed_leg`. Extends `disks` and `has_stale_table`,
-// which must describe only each LV's own segments, by those of the LVs in `needs`.
+// Sets `disk_access`, `is_moving` and `has_failed_leg`. Extends `disks`, `extents` and
+// `has_stale_table`, which must describe only each LV's own segments, by those of the LVs in
+// `needs`.
 void derive_disk_access(VolumeGroup& group);
 
 // True if only a leg below the LV is missing. LVM's default activation mode, `degraded`, accepts

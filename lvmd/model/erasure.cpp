@@ -7,6 +7,23 @@
 #include "lvmd/model/membership.hpp"
 
 namespace lvmd::model {
+namespace {
+
+constexpr char kKept = 'c';
+
+bool is_reserved(std::string_view name) {
+  return name.starts_with(kErasurePrefix) && is_object_uid(name);
+}
+
+std::string new_reserved_name(const VolumeGroup& group, char last) {
+  // vgcfgrestore can repeat a seqno.
+  for (std::uint64_t number = group.seqno;; ++number) {
+    std::string name = fmt::format("{}{:011x}{}", kErasurePrefix, number, last);
+    if (group.find(name) == nullptr) return name;
+  }
+}
+
+}  // namespace
 
 std::string_view name_of(Erase erase) {
   if (erase == Erase::kNone) return "none";
@@ -20,15 +37,20 @@ std::optional<Erase> parse_erase(std::string_view text) {
 }
 
 std::string new_erasure_name(const VolumeGroup& group, ErasureKind kind) {
-  // vgcfgrestore can repeat a seqno.
-  for (std::uint64_t number = group.seqno;; ++number) {
-    std::string name = fmt::format("{}{:011x}{}", kErasurePrefix, number, static_cast<char>(kind));
-    if (group.find(name) == nullptr) return name;
-  }
+  return new_reserved_name(group, static_cast<char>(kind));
 }
 
+std::string new_kept_name(const VolumeGroup& group) { return new_reserved_name(group, kKept); }
+
+bool is_kept(const LogicalVolume& lv) {
+  return is_reserved(lv.name) && lv.name.back() == kKept &&
+         (lv.role == LvRole::kPlain || lv.role == LvRole::kThin);
+}
+
+bool is_removed(const LogicalVolume& lv) { return is_kept(lv) || erasure_of(lv); }
+
 std::optional<ErasureKind> erasure_of(const LogicalVolume& lv) {
-  if (!lv.name.starts_with(kErasurePrefix) || !is_object_uid(lv.name)) return std::nullopt;
+  if (!is_reserved(lv.name)) return std::nullopt;
   if (lv.role != LvRole::kPlain && lv.role != LvRole::kThin) return std::nullopt;
   for (const auto kind : {ErasureKind::kZero, ErasureKind::kDiscard, ErasureKind::kFreeSpace})
     if (lv.name.back() == static_cast<char>(kind)) return kind;
@@ -40,8 +62,7 @@ std::string replacement_name(std::uint64_t seqno) {
 }
 
 bool has_reserved_name(const LogicalVolume& lv) {
-  return erasure_of(lv) ||
-         (lv.name.starts_with(kErasurePrefix) && is_object_uid(lv.name) && lv.name.back() == 'e');
+  return is_removed(lv) || (is_reserved(lv.name) && lv.name.back() == 'e');
 }
 
 Status check_erase_is_zero(const ClassCatalog& catalog, std::string_view volume_group) {

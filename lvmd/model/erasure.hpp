@@ -1,4 +1,4 @@
-// Names of the LVs that lvmd zeroes or discards in the background and then removes [P-ERASE-2].
+// Names of the LVs that lvmd keeps for a time [P-KEEP-1], or erases and then removes [P-ERASE-2].
 // Only the name identifies such an LV, so the names are an on-disk format.
 #pragma once
 
@@ -31,10 +31,16 @@ enum class ErasureKind : char { kZero = '0', kDiscard = 'd', kFreeSpace = 'f' };
 // Returns nullopt unless `lv` is being erased or is waiting to be erased.
 [[nodiscard]] std::optional<ErasureKind> erasure_of(const LogicalVolume& lv);
 
+// Returns an unused name for a removed volume that is kept. Names sort by the time of removal.
+[[nodiscard]] std::string new_kept_name(const VolumeGroup& group);
+[[nodiscard]] bool is_kept(const LogicalVolume& lv);
+// True for an LV that is kept or under erasure.
+[[nodiscard]] bool is_removed(const LogicalVolume& lv);
+
 // Returns the name of the LV that a revert builds to replace a volume [P-REVERT-3]. It has the same
 // reserved prefix, but is not erased. `seqno` is that of the volume group before the revert.
 [[nodiscard]] std::string replacement_name(std::uint64_t seqno);
-// True for an LV under erasure, and for a replacement. Clients see neither.
+// True for a removed LV, and for a replacement. Clients see neither.
 [[nodiscard]] bool has_reserved_name(const LogicalVolume& lv);
 
 // Returns FailedPrecondition if a thick class of the volume group does not have `erase: zero`.

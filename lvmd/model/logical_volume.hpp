@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -139,6 +140,8 @@ struct LogicalVolume {
   // The sorted indexes of those PVs in the volume group, including the PVs of its parts and its
   // pool.
   std::vector<std::uint32_t> disks{};
+  // The extents that the volume and its parts occupy, by the index of the PV.
+  std::map<std::uint32_t, std::uint64_t> extents{};
   DiskAccess disk_access = DiskAccess::kComplete;
   // For an inactive thin pool: lvmd's last attempt to activate it has failed.
   bool activation_failed = false;

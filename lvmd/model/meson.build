@@ -5,6 +5,7 @@ model = static_library(
   'capacity/autoextend.cpp',
   'capacity/available.cpp',
   'capacity/metadata_space.cpp',
+  'capacity/retention.cpp',
   'condition.cpp',
   'device_class.cpp',
   'device_filter.cpp',

@@ -111,8 +111,8 @@ Status check_stored_name(std::string_view field, std::string_view name) {
                 field, name);
   if (name.starts_with(kErasurePrefix))
     return fail(Code::kInvalidArgument,
-                "{} \"{}\" starts with \"{}\", which lvmd reserves for volumes that it erases",
-                field, name, kErasurePrefix);
+                "{} \"{}\" starts with \"{}\", which lvmd reserves for removed volumes", field,
+                name, kErasurePrefix);
   return {};
 }
 

@@ -187,7 +187,7 @@ std::string io_limits_tag(const IoLimits& limits) {
 
 IoLimits io_limits_of(const LogicalVolume& lv) {
   // The erasures of a group run one after the other, so a limit would delay all of them.
-  if (erasure_of(lv)) return {};
+  if (is_removed(lv)) return {};
   return parse_io_limits("tag", find_value(lv.tags, kIoLimitsKey).value_or(""), kIoSeparator)
       .value_or(IoLimits{});
 }

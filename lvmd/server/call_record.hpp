@@ -24,6 +24,7 @@ class CallRecord {
 
   // Returns false if the caller's credentials are unknown.
   [[nodiscard]] bool is_from_root() const { return peer_ && peer_->uid == 0; }
+  [[nodiscard]] const std::optional<PeerCredentials>& peer() const { return peer_; }
 
   void set_volume(std::string_view name) { volume_ = name; }
   void set_volume_group(std::string_view name) { volume_group_ = name; }

@@ -123,6 +123,8 @@ Result<std::optional<LogicalVolume>> FakeGroup::apply(const internal::WorkerRequ
     case internal::WorkerRequest::kTags:
       return change_tags(request.tags());
     case internal::WorkerRequest::kRevert:
+    case internal::WorkerRequest::kUndelete:
+    case internal::WorkerRequest::kRelease:
     case internal::WorkerRequest::kHiddenAcknowledged:
     case internal::WorkerRequest::kRecover:
     case internal::WorkerRequest::CALL_NOT_SET:

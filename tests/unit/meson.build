@@ -142,6 +142,7 @@ unit_sources = files(
   'volumes/worker/test_intent_log.cpp',
   'volumes/worker/test_new_volume.cpp',
   'volumes/worker/test_plan_create.cpp',
+  'volumes/worker/test_kept.cpp',
   'volumes/worker/test_plan_remove.cpp',
   'volumes/worker/test_plan_resize.cpp',
   'volumes/worker/test_plan_revert.cpp',

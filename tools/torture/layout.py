@@ -79,7 +79,7 @@ def round_up(size: int) -> int:
 
 CONFIG = """\
 device-classes:
-  - {name: thick-a, volume-group: vg_a, default: true, erase: zero, spare-gb: 0}
+  - {name: thick-a, volume-group: vg_a, default: true, erase: zero, spare-gb: 0, keep-removed: 20s}
   - name: thin-a
     volume-group: vg_a
     erase: zero
@@ -103,7 +103,7 @@ def tenant_config(combination: Combination | None) -> str:
         growth = {"fixed": "", "growing": ", autoextend: {}",
                   "capped": ", autoextend: {step: 64Mi, max-size: "
                             f"{combination.most_pool_bytes // MIB}Mi}}"}[combination.pool]
-    common = f"volume-group: {TENANT_GROUP}, spare-gb: 0, erase: {erase}"
+    common = f"volume-group: {TENANT_GROUP}, spare-gb: 0, erase: {erase}, keep-removed: 24h"
     return f"""\
   - {{name: {device_class(False)}, {common}, erase-rate-mib: {rate}}}
   - {{name: {device_class(True)}, {common}, type: thin,

@@ -59,6 +59,7 @@ class Tenancy:
     def end(self) -> list[Finding]:
         self._follow(f"while {_RUNNING}; do sleep 2; done")
         self._fixture.shell(f"grep -q '\"event\": \"finished\"' {DIRECTORY}/journal")
+        self._fixture.shell("lvmctl release --all --yes || lvmctl release --all --yes")
         if self._combination.erasing_group:
             self._fixture.configure_tenants(tenant_config(None))
         return self._findings()

@@ -295,6 +295,15 @@ def test_a_removal_must_relieve_the_pool(node: Node, monkeypatch: pytest.MonkeyP
     assert bool(node.found()) == found
 
 
+@pytest.mark.parametrize("is_kept", [False, True])
+def test_a_pool_may_not_fail_writes_while_it_holds_a_removed_volume(node: Node, is_kept: bool) -> None:
+    node.pool.observe_kept(["a"])
+    node.sleep(3)
+    node.pool.observe(replace(_FULL, failing=True))
+    node.pool.observe_kept(["a"] if is_kept else ["later"])
+    assert bool(node.found()) == is_kept
+
+
 def test_a_seed_repeats_a_combination() -> None:
     assert loads(dumps(draw("1", 1, set()))) == draw("1", 1, set()) != draw("2", 1, set())
 

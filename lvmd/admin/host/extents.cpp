@@ -14,10 +14,12 @@
 #include "lib/base/disks.hpp"
 #include "lib/base/files.hpp"
 #include "lib/base/parse_number.hpp"
+#include "lib/base/reason.hpp"
 #include "lib/base/split.hpp"
 #include "lib/cli/terminal.hpp"
 #include "lvmd/admin/host/programs.hpp"
 #include "lvmd/lvm/state/arrays.hpp"
+#include "lvmd/model/capacity/retention.hpp"
 #include "lvmd/model/condition.hpp"
 #include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/erasure.hpp"
@@ -134,13 +136,22 @@ class Evacuation {
 
   // An erasure frees extents, and may have ended just after the segments were read.
   Result<bool> no_space(const model::VolumeGroup& group, const std::string& lv) {
+    const auto will_go = [&group](const model::LogicalVolume& each) {
+      return model::is_kept_or_released(each) && each.pool.empty() &&
+             (model::erasure_of(each) || model::is_short_of_space(group));
+    };
+    if (std::ranges::any_of(group.logical_volumes, will_go))
+      return fail(Code::kAborted,
+                  "lvmd must first release and erase removed volumes: see `lvmctl status`")
+          .because(reason::kErasureUnderWay);
     const bool is_erasing = model::pending_erasure_size(group).value != 0;
     const bool is_final = lacked_space_ && !is_erasing;
     lacked_space_ = !is_erasing;
-    return fail(is_final ? Code::kResourceExhausted : Code::kAborted,
-                "the other disks no longer have space for {}: add one with `lvmctl setup --disk`, "
-                "and repeat this command",
-                lv);
+    return fail(
+        is_final ? Code::kResourceExhausted : Code::kAborted,
+        "the other disks no longer have space for {}: add one with `lvmctl setup --disk` or "
+        "release removed volumes, and repeat this command",
+        lv);
   }
 
   const action::MoveExtents& move_;
@@ -235,6 +246,8 @@ Status move_extents(const Query& query, const action::MoveExtents& move) {
     if (moved && !*moved) return {};
     attempts = moved ? 0 : attempts + 1;
     if (moved) continue;
+    // An erasure can take hours.
+    if (moved.error().reason == reason::kErasureUnderWay) attempts = std::min(attempts, 2);
     if (moved.error().code != Code::kAborted || attempts == kMostMoveAttempts)
       return std::unexpected(moved.error());
     if (attempts > 1) cli::note("trying again: " + moved.error().message);

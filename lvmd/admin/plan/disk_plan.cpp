@@ -9,6 +9,7 @@
 
 #include "lib/base/disks.hpp"
 #include "lvmd/admin/plan/storage_plan.hpp"
+#include "lvmd/model/capacity/retention.hpp"
 #include "lvmd/model/condition.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
@@ -87,7 +88,7 @@ std::vector<const LogicalVolume*> lost_volumes(const GroupState& state) {
 std::string describe_loss(const GroupState& state) {
   std::string text;
   for (const LogicalVolume* const lv : lost_volumes(state)) {
-    if (model::erasure_of(*lv)) continue;
+    if (model::is_removed(*lv)) continue;
     const auto claim = model::claim_of(lv->tags);
     text += fmt::format("\n       {} {} ({}){}{}",
                         lv->role == model::LvRole::kThinPool ? "thin pool" : "volume", lv->name,
@@ -250,8 +251,8 @@ class PvRemoval {
 
   // Returns the PVs that will get the extents.
   [[nodiscard]] Result<std::set<std::string>> place(const PhysicalVolume& old,
-                                                    const std::string& preferred) const {
-    std::vector<Segment> segments = state_.segments;
+                                                    const std::string& preferred,
+                                                    std::vector<Segment> segments) const {
     for (const PhysicalVolume& pv : plan_.group.physical_volumes)
       if (state_.find_pv(pv.id) == nullptr)
         segments.push_back({.pv = pv.id, .first = 0, .count = pv.size.value});
@@ -277,10 +278,25 @@ class PvRemoval {
     return ids;
   }
 
+  // lvmd releases kept volumes while a disk is being removed [P-KEEP-4]. Which ones it releases is
+  // not known yet, so any disk may get extents then.
+  [[nodiscard]] Result<std::set<std::string>> find_targets(const PhysicalVolume& old,
+                                                           const std::string& preferred) const {
+    if (auto targets = place(old, preferred, state_.segments)) return targets;
+    std::vector<Segment> segments = state_.segments;
+    for (Segment& each : segments)
+      if (const auto* const lv = state_.owner_of(each.lv);
+          lv != nullptr && model::is_kept_or_released(*lv))
+        each.lv.clear();
+    RETURN_IF_ERROR(place(old, preferred, std::move(segments)));
+    const std::vector<std::string> all = destinations(plan_.group, old.id, preferred);
+    return std::set(all.begin(), all.end());
+  }
+
   Status plan_working(const PhysicalVolume& old) {
     const std::string preferred =
         options_.new_disk.empty() ? "" : state_.disks.at(options_.new_disk).node;
-    ASSIGN_OR_RETURN(const auto targets, place(old, preferred));
+    ASSIGN_OR_RETURN(const auto targets, find_targets(old, preferred));
     std::vector<std::string> names;
     for (const PhysicalVolume& pv : plan_.group.physical_volumes) {
       if (!targets.contains(pv.id)) continue;
@@ -422,6 +438,8 @@ Steps evacuation_steps(const GroupState& state, const PhysicalVolume& pv,
                fmt::format("Stop allocations on {}, and move {} to {}", pv.name(),
                            cli::format_size(used.value), label),
                {action::EndMove{}, close, action::MoveExtents{pv.id, preferred}}}};
+  if (std::ranges::any_of(state.group.logical_volumes, model::is_kept))
+    steps.front().description += ". If space gets short, lvmd releases removed volumes";
   plan_release(state, pv, force, steps);
   return steps;
 }

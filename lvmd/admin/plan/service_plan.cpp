@@ -74,11 +74,12 @@ std::string config_yaml(const Settings& settings, std::uint64_t spare_gib) {
       "# lvmd.yaml(5) describes all keys. After a change, run `systemctl reload lvmd`.\n"
       "device-classes:\n"
       "  - name: thick\n    volume-group: {}\n    default: true\n    spare-gb: {}\n"
-      "    erase: zero\n",
+      "    erase: zero\n    keep-removed: 24h\n",
       yaml_string(settings.volume_group), spare_gib);
   for (const std::string& pool : settings.thin_pools)
     text += fmt::format(
         "  - name: thin\n    volume-group: {}\n    type: thin\n    spare-gb: 0\n    erase: zero\n"
+        "    keep-removed: 24h\n"
         "    thin-pool:\n      name: {}\n      overprovision-ratio: {:.1f}\n"
         "      autoextend:\n        threshold-percent: 70\n        step: 20%\n        reserve: "
         "{}Gi\n",

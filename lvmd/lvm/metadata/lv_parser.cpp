@@ -80,7 +80,7 @@ Result<LvKind> common_kind(const ConfigSection& section, std::span<const Segment
 void add_segment(const Segment& segment, LvMetadata& lv) {
   lv.size.value += segment.extents - segment.reshape_extents;
   lv.traits.add_all(segment.traits);
-  lv.pv_indexes.insert(lv.pv_indexes.end(), segment.pv_indexes.begin(), segment.pv_indexes.end());
+  for (const auto& [pv, count] : segment.pv_extents) lv.pv_extents[pv] += count;
 }
 
 Status read_segments(const ConfigSection& section, PvTable& pvs, ParsedLv& parsed) {
@@ -109,8 +109,6 @@ Status read_segments(const ConfigSection& section, PvTable& pvs, ParsedLv& parse
   lv.transaction_id = first.transaction_id;
   lv.has_messages = first.has_messages;
   for (const Segment& segment : segments) add_segment(segment, lv);
-  std::ranges::sort(lv.pv_indexes);
-  lv.pv_indexes.erase(std::ranges::unique(lv.pv_indexes).begin(), lv.pv_indexes.end());
   // Only the name identifies a cache that LVM is detaching.
   if (lv.kind == LvKind::kCache && lv.name.contains("_corig"))
     lv.traits.add(LvTrait::kPendingDelete);

@@ -28,8 +28,9 @@ class Visitor {
     if (depth > kMaxLayers)
       return fail(Code::kUnimplemented, "{}/{} is stacked on more than {} layers of volumes",
                   group_.name, lv.name, kMaxLayers);
-    lv.partial = std::ranges::any_of(
-        lv.pv_indexes, [this](std::size_t pv) { return group_.physical_volumes[pv].missing; });
+    lv.partial = std::ranges::any_of(lv.pv_extents, [this](const auto& on) {
+      return group_.physical_volumes[on.first].missing;
+    });
     for (const std::string& name : lv.needs) {
       const LvMetadata& other = *group_.find(name);
       const auto place = static_cast<std::size_t>(&other - group_.logical_volumes.data());

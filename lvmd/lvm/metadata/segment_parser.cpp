@@ -29,7 +29,7 @@ Status read_areas(const ConfigSection& section, const char* key, std::uint64_t c
       continue;
     }
     ASSIGN_OR_RETURN(const auto index, pvs.record_used(section, name, start, extents));
-    segment.pv_indexes.push_back(index);
+    segment.pv_extents[static_cast<std::uint32_t>(index)] += extents;
   }
   segment.stripes = static_cast<std::uint32_t>(count);
   return {};

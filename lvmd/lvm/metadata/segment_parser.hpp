@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -44,7 +45,8 @@ struct Segment {
   bool zeroes_blocks = false;
   std::uint64_t transaction_id = 0;
   bool has_messages = false;
-  std::vector<std::size_t> pv_indexes;
+  // The number of extents by the index of the PV.
+  std::map<std::uint32_t, std::uint64_t> pv_extents;
   // Only for kSnapshotPair: the copy-on-write snapshot, and whether it is merging into its origin.
   std::string cow;
   bool merging = false;

@@ -4,6 +4,7 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -113,8 +114,8 @@ struct LvMetadata {
   // kernel. Until LVM sends these messages, the kernel's transaction ID is lower by one.
   std::uint64_t transaction_id = 0;
   bool has_messages = false;
-  // The PVs of the volume: indexes into VolumeGroupMetadata::physical_volumes.
-  std::vector<std::size_t> pv_indexes;
+  // The number of its extents, by the index into VolumeGroupMetadata::physical_volumes.
+  std::map<std::uint32_t, std::uint64_t> pv_extents;
   // True if a PV of this LV, or of an LV in `needs`, is missing.
   bool partial = false;
 

@@ -257,15 +257,16 @@ Result<std::map<std::string, std::map<std::uint64_t, model::Extents>>> free_area
 
 // Sets the PVs of each LV's own segments, and the LVs that it needs.
 void connect_volumes(const json& report, model::VolumeGroup& group) {
-  std::map<std::string, std::vector<std::uint32_t>> disks;
+  std::map<std::string, std::map<std::uint32_t, std::uint64_t>> extents;
   for (const ReportRow& row : rows(report, "pvseg"))
     for (std::uint32_t disk = 0; disk < group.physical_volumes.size(); ++disk)
       if (group.physical_volumes[disk].id == row.id("pv_uuid").value_or(""))
-        disks[row.name("lv_name").value_or("")].push_back(disk);
+        extents[row.name("lv_name").value_or("")][disk] += row.number("pvseg_size").value_or(0);
   std::map<std::string, std::vector<std::string>> parts;
   for (const model::LogicalVolume& lv : group.logical_volumes) parts[lv.part_of].push_back(lv.name);
   for (model::LogicalVolume& lv : group.logical_volumes) {
-    lv.disks = disks[lv.name];
+    lv.extents = extents[lv.name];
+    for (const auto& [disk, count] : lv.extents) lv.disks.push_back(disk);
     lv.needs = parts[lv.name];
     if (const std::string& other = lv.pool.empty() ? lv.origin : lv.pool; !other.empty())
       lv.needs.push_back(other);

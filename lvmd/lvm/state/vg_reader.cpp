@@ -4,6 +4,7 @@
 #include <sys/sysmacros.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "lib/base/fault_record.hpp"
@@ -81,7 +82,8 @@ model::LogicalVolume volume(const metadata::LvMetadata& lv,
       .has_pending_message = shows_usage && is_pending(lv, *pool_state),
       .redundancy = active.redundancy(lv),
       .partial = lv.partial,
-      .disks = {lv.pv_indexes.begin(), lv.pv_indexes.end()},
+      .disks = {std::views::keys(lv.pv_extents).begin(), std::views::keys(lv.pv_extents).end()},
+      .extents = lv.pv_extents,
       .needs = std::move(needs)};
 }
 

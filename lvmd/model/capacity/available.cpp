@@ -15,6 +15,7 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
 #include "lvmd/model/condition.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/tags.hpp"
 
 namespace lvmd::model {
@@ -232,7 +233,8 @@ Result<Bytes> provisionable(const VolumeGroup& group, const ThinPoolTarget& pool
   ASSIGN_OR_RETURN(const auto found, find_thin_pool(group, pool));
   Bytes provisioned;
   for (const LogicalVolume& lv : group.logical_volumes)
-    if (lv.role == LvRole::kThin && lv.pool == pool.name && !find_value(lv.tags, kRoundKey))
+    if (lv.role == LvRole::kThin && lv.pool == pool.name && !is_kept(lv) &&
+        !find_value(lv.tags, kRoundKey))
       provisioned = add(provisioned, lv.size);
   return minus_floor_zero(provisioning_limit(*found, pool.overprovision_ratio), provisioned);
 }

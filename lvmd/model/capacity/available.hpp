@@ -41,7 +41,8 @@ using FreeAreas = std::vector<Extents>;
 [[nodiscard]] Status check_pool_space(const VolumeGroup& group, const ThinPoolTarget& pool);
 
 // The virtual size that the thin pool can still provide: overprovision_ratio × pool size, minus the
-// sizes of its thin volumes, and at least 0. Returns Unavailable if the pool does not exist.
+// sizes of its thin volumes that are not kept, and at least 0. Returns Unavailable if the pool does
+// not exist.
 [[nodiscard]] Result<Bytes> provisionable(const VolumeGroup& group, const ThinPoolTarget& pool);
 
 // The free capacity that lvmd reports for a device class, after subtracting its `spare-gb`. For a

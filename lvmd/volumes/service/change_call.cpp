@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cctype>
 #include <string>
 #include <utility>
 
@@ -31,6 +33,16 @@ Result<std::optional<std::string>> value_of(const server::Context& context, cons
         .because(reason::kInvalidTag)
         .with(key::kField, key);
   return std::string{begin->second.data(), begin->second.size()};
+}
+
+std::string remover_of(const server::Context& context, const server::CallRecord& record) {
+  constexpr std::size_t kMaxProgram = 32;
+  std::string agent = value_of(context, "user-agent").value_or("").value_or("");
+  const auto end =
+      std::ranges::find_if(agent, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-'; });
+  agent.erase(end, agent.end());
+  return fmt::format("{}:{}", record.peer() ? std::to_string(record.peer()->uid) : "unknown",
+                     agent.substr(0, kMaxProgram));
 }
 
 Status add_metadata(const server::Context& context, internal::WorkerRequest& request) {
@@ -84,6 +96,8 @@ server::UnaryReactor* submit_change(Backend& backend, server::Host& host, server
                                     CheckedChange change, ChangeCall::Fill fill) {
   if (auto tagged = add_metadata(context, change.request); !tagged)
     return respond(context, record, tagged);
+  if (change.request.has_remove())
+    change.request.mutable_remove()->set_remover(remover_of(context, record));
   record.set_volume_group(change.volume_group);
   change.request.set_unprivileged(!record.is_from_root());
   std::string what = fmt::format("{} {}/{}", method, change.volume_group, change.volume);

@@ -41,7 +41,7 @@ template <typename Request, typename... Extra>
     const Request& request, ChangeCall::Fill fill = [](const ChangeResult::value_type&) {},
     Extra... extra) {
   server::CallRecord record = host.record(method, context, log::Priority::kInfo);
-  record.set_volume(request.name());
+  if constexpr (requires { request.name(); }) record.set_volume(request.name());
   return guarded(context, record, [&]() -> server::UnaryReactor* {
     auto checked = check(*backend.catalog(), request, extra...);
     if (!checked) return respond(context, record, std::unexpected(checked.error()));

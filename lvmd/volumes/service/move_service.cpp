@@ -11,6 +11,7 @@
 #include "lib/base/split.hpp"
 #include "lib/base/timestamp.hpp"
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/capacity/retention.hpp"
 #include "lvmd/model/condition.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
@@ -109,7 +110,9 @@ v1::MoveState move_state(const MovingVolume& volume, const std::string& id) {
   state.set_alignment(chunk == 0 ? kSmallestChunk : std::lcm(chunk, kSmallestChunk));
   if (const Status room = model::check_room_for_moves(*volume.group, lv); !room)
     state.set_pool_problem(room.error().message);
-  if (volume.pool) state.set_room_bytes(model::room_for_moves(*volume.group, *volume.pool).value);
+  if (volume.pool)
+    state.set_room_bytes(
+        model::room_for_moves(model::after_releases(*volume.group), *volume.pool).value);
   const model::ContentRecord content = model::content_of(lv);
   state.mutable_content()->set_raw_block(content.mode == model::VolumeMode::kBlock);
   state.mutable_content()->set_unknown(content.mode == model::VolumeMode::kUnknown);

@@ -42,6 +42,10 @@ struct CheckedChange {
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
                                           const v1::RevertVolumeRequest& request);
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::UndeleteVolumeRequest& request);
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                                          const v1::ReleaseVolumeRequest& request);
+[[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
                                           const v1::CreateVolumeRequest& request);
 [[nodiscard]] Result<CheckedChange> check(const model::ClassCatalog& catalog,
                                           const v1::SetIoLimitsRequest& request);

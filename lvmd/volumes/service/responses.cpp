@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/capacity/retention.hpp"
 #include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/tags.hpp"
@@ -21,7 +22,7 @@ VolumesWithoutClass find_volumes_without_class(const model::VolumeGroup& group,
   for (const model::LogicalVolume& lv : group.logical_volumes) {
     const auto creation = model::creation_of(lv.tags);
     // A tag with an empty name would match the default class.
-    if (!creation || creation->device_class.empty() || model::erasure_of(lv)) continue;
+    if (!creation || creation->device_class.empty() || model::is_removed(lv)) continue;
     const auto* const device_class = catalog.find_device_class(creation->device_class);
     if (device_class == nullptr || device_class->volume_group != group.name)
       ++volumes[creation->device_class];
@@ -44,7 +45,7 @@ namespace {
 
 Result<proto::WatchItem> watch_item(const model::VolumeGroup& group,
                                     const model::DeviceClass& device_class) {
-  ASSIGN_OR_RETURN(const auto available, model::available(group, device_class));
+  ASSIGN_OR_RETURN(const auto available, model::offered(group, device_class));
   proto::WatchItem item;
   item.set_device_class(device_class.name);
   item.set_size_bytes(group.size().value);

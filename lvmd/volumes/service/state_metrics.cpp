@@ -14,6 +14,7 @@
 #include "lvmd/cgroup/io_max.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/service/conditions.hpp"
@@ -124,6 +125,7 @@ void add_features(const model::ClassCatalog& catalog, const ReadModel& read_mode
                  "Thin pools that have reached their threshold and cannot grow."};
   Gauges unenforced{"lvmd_volume_group_unenforced_volumes",
                     "Volumes whose IO limits are not in force."};
+  Gauges kept{"lvmd_volume_group_kept_volumes", "Removed volumes that lvmd still keeps."};
   const cgroup::IoMax limits{catalog.io_cgroups};
   for (const GroupActivity& activity : groups) {
     const auto group = read_model.group(activity.volume_group);
@@ -132,6 +134,8 @@ void add_features(const model::ClassCatalog& catalog, const ReadModel& read_mode
                                                 .value = activity.volume_group};
     blocked.add({label}, std::uint64_t{model::count_blocked_pools(**group, catalog)});
     unenforced.add({label}, std::uint64_t{limits.count_problems(**group)});
+    kept.add({label}, static_cast<std::uint64_t>(
+                          std::ranges::count_if((*group)->logical_volumes, model::is_kept)));
     std::map<std::string_view, std::uint64_t> counts;
     for (const model::LogicalVolume& lv : (*group)->logical_volumes)
       for (const std::string_view name :
@@ -140,7 +144,7 @@ void add_features(const model::ClassCatalog& catalog, const ReadModel& read_mode
     for (const std::string_view name : all_features())
       users.add({label, {.name = "feature", .value = std::string{name}}}, counts[name]);
   }
-  for (Gauges* const gauges : {&users, &blocked, &unenforced}) gauges->move_to(families);
+  for (Gauges* const gauges : {&users, &blocked, &unenforced, &kept}) gauges->move_to(families);
 }
 
 void add_conditions(const ReadModel& read_model, const std::vector<GroupActivity>& groups,

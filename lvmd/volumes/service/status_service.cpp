@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "lib/base/attributes.hpp"
 #include "lib/base/this_process.hpp"
-#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/capacity/retention.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/health.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/tags.hpp"
@@ -45,7 +47,7 @@ void fill_pool(v1::ThinPoolStatus& status, const model::VolumeGroup& group,
     status.set_metadata_percent(pool.usage->metadata_percent);
   }
   for (const model::LogicalVolume& lv : group.logical_volumes)
-    if (lv.role == model::LvRole::kThin && lv.pool == pool.name)
+    if (lv.role == model::LvRole::kThin && lv.pool == pool.name && !model::is_kept(lv))
       status.set_provisioned_bytes(status.provisioned_bytes() + lv.size.value);
 }
 
@@ -71,11 +73,25 @@ void fill_space(v1::VolumeGroupStatus& status, const model::VolumeGroup& group,
   }
 }
 
+void fill_removed(v1::RemovedVolume& status, const model::DeviceClass* device_class,
+                  model::LogicalVolume lv) {
+  const model::RemovalRecord record = model::removal_of(lv);
+  status.set_id(lv.id);
+  status.set_lv_name(std::exchange(lv.name, record.name));
+  fill_volume(*status.mutable_volume(), lv);
+  if (device_class != nullptr) status.mutable_volume()->set_device_class(device_class->name);
+  status.set_removed_by(record.remover);
+  status.set_removed_at(record.at.time_since_epoch().count());
+  status.set_kept_until(record.until.time_since_epoch().count());
+}
+
 // Counts the volumes in their classes, and lists them in `listed` unless that is null.
 void add_volumes(v1::NodeStatus& node, const ReadModel::View& view,
                  const model::ClassCatalog& catalog, bool is_changing,
                  v1::VolumeGroupStatus* listed) {
   for (const model::LogicalVolume& lv : view.group->logical_volumes) {
+    if (listed != nullptr && model::is_kept(lv))
+      fill_removed(*listed->add_removed_volumes(), model::class_at(catalog, *view.group, lv), lv);
     const model::CreationRecord created =
         model::creation_of(lv.tags).value_or(model::CreationRecord{});
     const auto* const device_class = class_of(catalog, *view.group, lv, created.device_class);
@@ -113,7 +129,7 @@ v1::NodeStatus node_status(Backend& backend, bool with_volumes) {
     if (device_class.thin_pool) status.set_thin_pool(device_class.thin_pool->name);
     status.set_is_default(device_class.is_default);
     const Result<model::Bytes> available =
-        view ? model::available(*view->group, device_class) : std::unexpected(view.error());
+        view ? model::offered(*view->group, device_class) : std::unexpected(view.error());
     status.set_available_bytes(available.value_or(model::Bytes{}).value);
     if (!available) status.set_problem(available.error().message);
   }

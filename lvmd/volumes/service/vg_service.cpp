@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "lvmd/model/capacity/available.hpp"
+#include "lvmd/model/capacity/retention.hpp"
 #include "lvmd/server/latest_stream.hpp"
 #include "lvmd/server/rpc.hpp"
 #include "lvmd/volumes/service/request_checks.hpp"
@@ -60,7 +60,7 @@ server::UnaryReactor* VgService::GetFreeBytes(server::Context* context,
     const Status result = read(
         backend_, record, request->device_class(),
         [response](const ReadModel::View& view, const model::DeviceClass& device_class) -> Status {
-          ASSIGN_OR_RETURN(const auto free, model::available(*view.group, device_class));
+          ASSIGN_OR_RETURN(const auto free, model::offered(*view.group, device_class));
           response->set_free_bytes(free.value);
           return {};
         });

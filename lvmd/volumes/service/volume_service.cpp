@@ -1,5 +1,7 @@
 #include "lvmd/volumes/service/volume_service.hpp"
 
+#include <algorithm>
+
 #include "lvmd/cgroup/io_max.hpp"
 #include "lvmd/model/names.hpp"
 #include "lvmd/model/request_rules.hpp"
@@ -7,6 +9,17 @@
 #include "lvmd/volumes/service/change_call.hpp"
 
 namespace lvmd::volumes {
+namespace {
+
+Result<CheckedChange> change_of_kept(const model::ClassCatalog& catalog, const std::string& group,
+                                     const std::string& id) {
+  if (std::ranges::count(catalog.device_classes, group, &model::DeviceClass::volume_group) == 0)
+    return fail(Code::kInvalidArgument, "volume_group \"{}\" is in no device class", group);
+  RETURN_IF_ERROR(model::check_transfer_id("id", id));
+  return CheckedChange{.volume_group = group, .volume = id, .request = {}};
+}
+
+}  // namespace
 
 Result<CheckedChange> check(const model::ClassCatalog& catalog,
                             const v1::CreateVolumeRequest& request) {
@@ -54,6 +67,21 @@ Result<CheckedChange> check(const model::ClassCatalog& catalog,
   return change;
 }
 
+Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                            const v1::UndeleteVolumeRequest& request) {
+  ASSIGN_OR_RETURN(auto change, change_of_kept(catalog, request.volume_group(), request.id()));
+  change.request.mutable_undelete()->set_id(request.id());
+  change.request.mutable_undelete()->set_name(request.name());
+  return change;
+}
+
+Result<CheckedChange> check(const model::ClassCatalog& catalog,
+                            const v1::ReleaseVolumeRequest& request) {
+  ASSIGN_OR_RETURN(auto change, change_of_kept(catalog, request.volume_group(), request.id()));
+  change.request.set_release(request.id());
+  return change;
+}
+
 server::UnaryReactor* VolumeService::CreateVolume(server::Context* context,
                                                   const v1::CreateVolumeRequest* request,
                                                   v1::CreateVolumeResponse* response) {
@@ -77,6 +105,18 @@ server::UnaryReactor* VolumeService::RevertVolume(server::Context* context,
                                                   const v1::RevertVolumeRequest* request,
                                                   v1::RevertVolumeResponse* /*response*/) {
   return handle_change(backend_, host_, "RevertVolume", *context, *request);
+}
+
+server::UnaryReactor* VolumeService::UndeleteVolume(server::Context* context,
+                                                    const v1::UndeleteVolumeRequest* request,
+                                                    v1::UndeleteVolumeResponse* /*response*/) {
+  return handle_change(backend_, host_, "UndeleteVolume", *context, *request);
+}
+
+server::UnaryReactor* VolumeService::ReleaseVolume(server::Context* context,
+                                                   const v1::ReleaseVolumeRequest* request,
+                                                   v1::ReleaseVolumeResponse* /*response*/) {
+  return handle_change(backend_, host_, "ReleaseVolume", *context, *request);
 }
 
 }  // namespace lvmd::volumes

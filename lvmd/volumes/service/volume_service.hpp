@@ -1,5 +1,5 @@
-// Implements lvmd.v1.VolumeService: attributes, IO limits and revert [P-CRYPT-1, P-MKFS-2,
-// P-IO-1, P-REVERT-1].
+// Implements lvmd.v1.VolumeService: attributes, IO limits, revert and removed volumes
+// [P-CRYPT-1, P-MKFS-2, P-IO-1, P-REVERT-1, P-KEEP-6, P-KEEP-7].
 #pragma once
 
 #include "lvmd/server/host.hpp"
@@ -23,6 +23,12 @@ class VolumeService final : public v1::VolumeService::CallbackService {
   server::UnaryReactor* RevertVolume(server::Context* context,
                                      const v1::RevertVolumeRequest* request,
                                      v1::RevertVolumeResponse* response) override;
+  server::UnaryReactor* UndeleteVolume(server::Context* context,
+                                       const v1::UndeleteVolumeRequest* request,
+                                       v1::UndeleteVolumeResponse* response) override;
+  server::UnaryReactor* ReleaseVolume(server::Context* context,
+                                      const v1::ReleaseVolumeRequest* request,
+                                      v1::ReleaseVolumeResponse* response) override;
 
  private:
   Backend& backend_;

@@ -16,6 +16,7 @@
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/checks.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
+#include "lvmd/volumes/worker/plan/kept.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
 #include "lvmd/volumes/worker/volume_group_worker.hpp"
 
@@ -135,6 +136,13 @@ Status VolumeGroupWorker::execute_removal(const Plan& plan, const model::Logical
       failpoint("worker.ran");
     }
   state = group_.read();
+  if (const auto* const left = find_in(state, lv.name).value_or(nullptr);
+      left != nullptr && !plan.intent.keep.empty()) {
+    // After a failure, the activation below warns of it.
+    for (const lvm::LvmCommand& command : reinstate_commands(volume_group_, *left))
+      static_cast<void>(executor_.run(command));
+    state = group_.read();
+  }
   // lvremove deactivates the volume before its commit, which can fail.
   if (const auto left = find_in(state, lv.name);
       lv.is_active() && left && *left && !(*left)->is_active()) {

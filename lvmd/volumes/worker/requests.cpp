@@ -127,10 +127,18 @@ ChangeOutcome ServiceLoop::execute(const internal::WorkerRequest& request) {
                              .size = {request.resize().size_bytes()}},
                             caller);
     case internal::WorkerRequest::kRemove:
-      return worker_.remove({.name = request.remove().name(),
-                             .device_class = request.remove().device_class(),
-                             .spare_of = request.remove().spare_of()},
-                            caller);
+      return worker_.remove(
+          {.name = request.remove().name(),
+           .device_class = request.remove().device_class(),
+           .spare_of = request.remove().spare_of(),
+           .remover = request.remove().remover(),
+           .now = std::chrono::sys_seconds{std::chrono::seconds{std::time(nullptr)}}},
+          caller);
+    case internal::WorkerRequest::kUndelete:
+      return worker_.undelete({.id = request.undelete().id(), .name = request.undelete().name()},
+                              caller);
+    case internal::WorkerRequest::kRelease:
+      return worker_.release(request.release(), caller);
     case internal::WorkerRequest::kRevert:
       return worker_.revert({.name = request.revert().name(),
                              .device_class = request.revert().device_class(),

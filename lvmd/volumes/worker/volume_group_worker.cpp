@@ -140,7 +140,9 @@ VolumeGroupWorker::VolumeGroupWorker(Setup setup, lvm::LvmRunner& lvm, WorkerEve
       refresher_(group_, executor_, recovery_),
       erasures_(catalog_, intents_, group_, executor_, events,
                 std::bind_front(&VolumeGroupWorker::remove_erased, this)),
-      monitor_(catalog_, group_, executor_, recovery_, erasures_,
+      retention_(catalog_, group_, recovery_, erasures_,
+                 std::bind_front(&VolumeGroupWorker::execute_plan, this)),
+      monitor_(catalog_, group_, executor_, recovery_, erasures_, retention_,
                std::bind_front(&VolumeGroupWorker::execute_plan, this)),
       flushes_(std::move(setup.flushes), executor_, monitor_, recovery_) {}
 
@@ -213,7 +215,11 @@ ChangeOutcome VolumeGroupWorker::resize(const ResizeRequest& request, model::Cal
 }
 
 ChangeOutcome VolumeGroupWorker::remove(const RemoveRequest& request, model::Caller caller) {
-  return change(&plan_remove, request, caller);
+  ChangeOutcome outcome = change(&plan_remove, request, caller);
+  // The removal relieves a full pool or group before the response, as it does without keeping.
+  for (bool goes_on = outcome.volume.has_value(); goes_on;)
+    goes_on = retention_.release_next(outcome.state);
+  return outcome;
 }
 
 ChangeOutcome VolumeGroupWorker::revert(const RevertRequest& request, model::Caller caller) {
@@ -255,7 +261,10 @@ ChangeOutcome VolumeGroupWorker::change(Planner<Request> planner, const Request&
         pool_of(catalog_, request.device_class)})
     if (auto recovered = check_recovered(volume); !recovered)
       return failed(recovered.error(), std::move(state));
-  const auto plan = planner(*state.group, with_known_paths(catalog_, *state.group), request);
+  const model::ClassCatalog catalog = with_known_paths(catalog_, *state.group);
+  const auto plan =
+      plan_with_room([&](const auto& group) { return planner(group, catalog, request); },
+                     request.device_class, state);
   if (!plan) return fail_or_postpone(plan.error(), request.device_class, std::move(state));
   if (auto outcome = prepare_source(flushes_, plan->intent, state)) return *std::move(outcome);
   if (!std::is_same_v<Request, RemoveRequest> && !std::is_same_v<Request, TagsRequest> &&

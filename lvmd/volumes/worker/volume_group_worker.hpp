@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -98,6 +99,9 @@ class VolumeGroupWorker {
   // Is never postponed.
   [[nodiscard]] ChangeOutcome revert(const RevertRequest& request, model::Caller caller);
   [[nodiscard]] ChangeOutcome change_tags(const TagsRequest& request, model::Caller caller);
+  // These two are only for root. `id` is the UUID of a kept LV.
+  [[nodiscard]] ChangeOutcome undelete(const UndeleteRequest& request, model::Caller caller);
+  [[nodiscard]] ChangeOutcome release(const std::string& id, model::Caller caller);
 
  private:
   // Returns nullptr if the volume does not exist.
@@ -115,6 +119,14 @@ class VolumeGroupWorker {
   template <typename Request>
   [[nodiscard]] ChangeOutcome change(Planner<Request> planner, const Request& request,
                                      model::Caller caller);
+  // Returns the plan, after it has released the kept volumes whose space the plan needs. Returns
+  // Unavailable if that space is still being erased [P-KEEP-3].
+  using MakePlan = std::function<Result<Plan>(const model::VolumeGroup&)>;
+  [[nodiscard]] Result<Plan> plan_with_room(const MakePlan& make_plan,
+                                            std::string_view device_class, model::VgState& state);
+  // Calls `action` with a state that has the group, and returns the volume `name` after it.
+  [[nodiscard]] ChangeOutcome change_kept(model::Caller caller, std::string_view name,
+                                          const std::function<Status(model::VgState&)>& action);
   // Activates the pool of the class if it is inactive, so that the plan sees its condition.
   void examine_pool(std::string_view device_class, model::VgState& state);
   // Returns the outcome for a request of this class that has failed with `error`.
@@ -167,6 +179,7 @@ class VolumeGroupWorker {
   Repair repair_;
   Refresher refresher_;
   Erasures erasures_;
+  Retention retention_;
   Monitor monitor_;
   Flushes flushes_;
 };

@@ -123,3 +123,12 @@ TEST_CASE("the reserve for backups is a percentage [P-CFG-47]", "[config]") {
     CHECK(error_of(one + "  backup-reserve-percent: " + wrong + "\n")
               .contains("device-classes[0].backup-reserve-percent: "));
 }
+
+TEST_CASE("a class keeps removed volumes only with a duration [P-CFG-48]", "[config]") {
+  const std::string one = "device-classes:\n- name: a\n  volume-group: vg\n  default: true\n";
+  CHECK(class_of(one).keep_removed.count() == 0);
+  CHECK(class_of(one + "  keep-removed: 24h\n").keep_removed == std::chrono::days{1});
+  for (const char* const wrong : {"24", "-1h", "true", "9000h"})
+    CHECK(error_of(one + "  keep-removed: " + wrong + "\n")
+              .contains("device-classes[0].keep-removed: "));
+}

@@ -16,7 +16,7 @@ from .tenant import Tenant
 _FAULTS, _MASKED, _STOP, _BEGUN = (Path(DIRECTORY, name)
                                    for name in ("faults", "masked", "stop", "begun"))
 _NO_SPACE_TIMEOUT = Path("/sys/module/dm_thin_pool/parameters/no_space_timeout")
-# To wait for a pool that cannot grow only costs time.
+# To wait for a pool that gets no space only costs time.
 _SHORT_QUEUE_SECONDS = 5
 
 
@@ -32,6 +32,7 @@ class Program:
     def run(self) -> None:
         self._start("pool", self._watch_pool)
         self._start("health", self._watch_health)
+        self._start("kept", self._watch_kept)
         with self._journal.findings():
             self._prepare()
             for thread in [self._start(profile.name, self._run_tenant, profile)
@@ -46,17 +47,22 @@ class Program:
         return thread
 
     def _watch_pool(self) -> None:
-        can_grow = None
+        expects_space = None
         while True:
             if _FAULTS.exists() and not _MASKED.exists():
                 self._clock.disturbed = self._clock.now()
             if usage := read_usage():
                 self._pool.observe(usage)
-            if can_grow != self._pool.can_grow:
-                can_grow = self._pool.can_grow
+            if expects_space != (self._pool.can_grow or bool(self._pool.kept)):
+                expects_space = self._pool.can_grow or bool(self._pool.kept)
                 _NO_SPACE_TIMEOUT.write_text(
-                    str(QUEUE_SECONDS if can_grow else _SHORT_QUEUE_SECONDS), encoding="ascii")
+                    str(QUEUE_SECONDS if expects_space else _SHORT_QUEUE_SECONDS), encoding="ascii")
             self._clock.sleep(0.25)
+
+    def _watch_kept(self) -> None:
+        while True:
+            self._pool.observe_kept([each["id"] for each in self._client.kept() if each["volume"]["thin_pool"]])
+            self._clock.sleep(1)
 
     def _watch_health(self) -> None:
         while True:

@@ -152,6 +152,20 @@ class Client:
         self.call("proto.LVService.RemoveLV", name=name, device_class=device_class(thin),
                   accept="NOT_FOUND")
 
+    def kept(self) -> list[Message]:
+        """The removed volumes of the tenants' group. Empty while lvmd does not answer."""
+        status = self.send("lvmd.v1.StatusService.GetStatus", {"volumes": True}).get("response", {})
+        return [removed for group in status.get("volume_groups", []) if group["name"] == GROUP
+                for removed in group.get("removed_volumes", [])]
+
+    def undelete(self, name: str) -> bool:
+        """Returns False if lvmd does not keep the volume."""
+        for removed in self.kept():
+            if removed["volume"]["name"] == name:
+                self.call("lvmd.v1.VolumeService.UndeleteVolume", volume_group=GROUP, id=removed["id"],
+                          name=name, accept="NOT_FOUND")
+        return name in self.volumes(name)
+
     def transfer(self, method: str, **request: Any) -> None:
         """Runs StartBackup or StartRestore to its end. Starts it again if a fault has ended it."""
         while True:

@@ -92,12 +92,13 @@ class Neighbour:
         return written
 
     def remove(self, name: str, owned: int) -> None:
-        """Removes a volume, and checks that the pool gets its `owned` bytes back."""
+        """Removes a volume, and checks that the pool gets its `owned` bytes back, or stays below
+        the threshold at which lvmd releases removed volumes."""
         before, identity = self._pool.usage.used, _identity(name)
         self._client.remove(name, True)
         if owned < 4 * MIB or self._clock.wait(
                 lambda: not self._pool.usage.out_of_space
-                and self._pool.usage.used <= before - owned // 4, RELIEF_SECONDS):
+                and self._pool.usage.used <= max(before - owned // 4, self._pool.usage.size * 0.7), RELIEF_SECONDS):
             return
         # The tenants may have taken the space at once.
         usage = self._pool.usage

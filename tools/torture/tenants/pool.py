@@ -62,6 +62,8 @@ class Pool:
         self.usage = Usage(size, 0)
         self.exhausted = NEVER
         """The last moment at which the pool was full and could not grow."""
+        self.kept: dict[str, float] = {}
+        """Since when each removed volume has been kept in the pool."""
 
     @property
     def can_grow(self) -> bool:
@@ -81,6 +83,13 @@ class Pool:
             self._find(f"the pool fails writes at {usage.size} bytes, although it could grow")
         if self._full_since == now or before.failing != usage.failing:
             self._journal.write("pool", **vars(usage))
+
+    def observe_kept(self, ids: list[str]) -> None:
+        self.kept = {each: self.kept.get(each, self._clock.now()) for each in ids}
+        # The kernel reads its time limit when the pool fills, which depends on `kept` then.
+        if (self.usage.failing and self._clock.disturbed < self._full_since
+                and any(since < self._full_since - 2 for since in self.kept.values())):
+            self._find("the pool fails writes while it holds a removed volume")
 
     def check_health(self, healthy: Callable[[], bool]) -> None:
         def long_full() -> bool:

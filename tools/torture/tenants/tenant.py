@@ -114,7 +114,7 @@ class Tenant:
     def _replace(self) -> None:
         self.finish()
         self.state.save(volume="")
-        self._remove(self._volume)
+        self._remove_twice(self._volume, self._expected())
         self._create()
 
     def _expand(self) -> None:
@@ -280,18 +280,28 @@ class Tenant:
 
     def _use(self, copy: Volume, expected: Expected, what: str) -> None:
         """Checks a copy. Then removes it or its source."""
-        def check() -> None:
-            copy.unstage()
-            copy.stage()
-            self._check(copy, expected, f"{what} of {self._volume.name}")
-        self._with_room(check)
+        self._stage_and_check(copy, expected, f"{what} of {self._volume.name}")
         if self._step.adopts and copy.thin:
             source = self._volume
             self.finish()
             self._adopt(copy, expected)
             self._remove(source)
         else:
-            self._remove(copy)
+            self._remove_twice(copy, expected)
+
+    def _stage_and_check(self, volume: Volume, expected: Expected, what: str) -> None:
+        def check() -> None:
+            volume.unstage()
+            volume.stage()
+            self._check(volume, expected, what)
+        self._with_room(check)
+
+    def _remove_twice(self, volume: Volume, expected: Expected) -> None:
+        """If lvmd keeps the volume, it must return with its data."""
+        self._remove(volume)
+        if self._client.undelete(volume.name):
+            self._stage_and_check(volume, expected, f"{volume.name}, undeleted")
+            self._remove(volume)
 
     def _check(self, volume: Volume, expected: Expected, what: str) -> None:
         store, style = stores.STORES[self._profile.writer]

@@ -81,6 +81,12 @@ Status Erasures::reclaim_and_schedule(model::VgState& state) {
   return reclaimer_.reclaim_removed(state);
 }
 
+std::string Erasures::time_left(const model::VolumeGroup& group) {
+  update_queue(group);
+  report();
+  return rough_duration(seconds_left_);
+}
+
 bool Erasures::has_work(const model::VolumeGroup& group) const {
   return model::pending_erasure_size(group).value != 0 || reclaimer_.has_pending_work();
 }
@@ -308,12 +314,12 @@ void Erasures::report() {
       measured = static_cast<double>(done.value) / time.count();
   }
   std::uint64_t left = 0;
-  double seconds = 0;
+  seconds_left_ = 0;
   const auto add = [&](model::Bytes bytes, model::Erase method, const std::string& pool) {
     const auto limit = static_cast<double>(erasure_speed(method, rate_of(pool)));
     left += bytes.value;
-    seconds += static_cast<double>(bytes.value) /
-               (method == model::Erase::kZero ? std::min(limit, measured) : limit);
+    seconds_left_ += static_cast<double>(bytes.value) /
+                     (method == model::Erase::kZero ? std::min(limit, measured) : limit);
   };
   add(free_space_to_erase_.value_or(model::Bytes{}), model::Erase::kZero, "");
   for (const model::LogicalVolume& lv : queue_)
@@ -324,7 +330,7 @@ void Erasures::report() {
     text = fmt::format("volume group {} is erasing {}: {} MiB left, about {}",
                        executor_.volume_group(),
                        free_space_to_erase_ ? "its free space" : "removed volumes", left >> 20U,
-                       rough_duration(seconds));
+                       rough_duration(seconds_left_));
   if (pool_waits_) text += "; a thin pool waits for the space, so the rate limit is lifted";
   if (!retries_.empty()) text += "; " + retries_.begin()->second.message;
   if (retries_.size() > 1)

@@ -47,6 +47,9 @@ class Erasures {
   // before each change and after a removal.
   [[nodiscard]] Status reclaim_and_schedule(model::VgState& state);
 
+  // Returns an estimate, such as "3 min", of the time until all erasures of the group have ended.
+  [[nodiscard]] std::string time_left(const model::VolumeGroup& group);
+
  private:
   using TimePoint = std::chrono::steady_clock::time_point;
   struct Running {
@@ -116,6 +119,7 @@ class Erasures {
   TimePoint watch_at_;
   TimePoint log_at_;
   std::string reported_;
+  double seconds_left_ = 0;
   // True once LVM has accepted `lvreduce --fs`.
   bool has_fs_option_ = false;
 };

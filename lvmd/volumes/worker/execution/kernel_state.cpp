@@ -79,7 +79,7 @@ Status check_device_size(const model::LogicalVolume& lv) {
 
 Status check_kernel(const model::VolumeGroup& after, const model::LogicalVolume& lv) {
   const auto now = std::ranges::find(after.logical_volumes, lv.id, &model::LogicalVolume::id);
-  if (now == after.logical_volumes.end() || model::erasure_of(*now)) {
+  if (now == after.logical_volumes.end() || model::is_removed(*now)) {
     ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(after.id, lv.id));
     if (device) return kernel_differs(lv, "was removed, but its device still exists");
   } else {

@@ -17,6 +17,7 @@ constexpr std::chrono::milliseconds kFillingInterval{250};
 constexpr std::chrono::seconds kExtensionRetry{5};
 // By default, the kernel gives the writes to a full pool the same time.
 constexpr std::chrono::minutes kFullPoolTimeout{1};
+constexpr std::chrono::seconds kLongestWaitForReleases{20};
 
 }  // namespace
 
@@ -26,12 +27,13 @@ void Monitor::update(const model::VgState& state) {
   for (const model::LogicalVolume& lv : state.group->logical_volumes)
     if (lv.role == model::LvRole::kThinPool) pools_[lv.name].id = lv.id;
   for (const auto& [name, pool] : pools_) static_cast<void>(will_extend(*state.group, name));
+  retention_.update(state);
   throttle_.update(*state.group);
   enforce_limits();
 }
 
 std::optional<std::chrono::milliseconds> Monitor::due() const {
-  if (!throttle_.has_limits() &&
+  if (!throttle_.has_limits() && !retention_.has_volumes() &&
       model::autoextended_pools(catalog_, executor_.volume_group()).empty())
     return std::nullopt;
   return std::max(std::chrono::milliseconds{0},
@@ -40,9 +42,33 @@ std::optional<std::chrono::milliseconds> Monitor::due() const {
 
 bool Monitor::step() {
   due_ = Clock::now() + kIdleInterval;
+  const bool released = release_volume();
   const bool extended = extend_pools();
   enforce_limits();
-  return extended;
+  if (released) due_ = {};
+  return released || extended;
+}
+
+bool Monitor::release_volume() {
+  if (!retention_.has_volumes()) return false;
+  for (auto& [name, pool] : pools_)
+    if (const auto usage = read_usage(name, pool)) retention_.set_usage(name, *usage);
+  return retention_.step();
+}
+
+// The kernel's patience with a full pool limits the wait. Full metadata can damage the pool.
+bool Monitor::awaits_releases(const model::VolumeGroup& group, const model::ThinPoolTarget& target,
+                              Pool& pool) {
+  const auto holds_space = [&target](const model::LogicalVolume& lv) {
+    return lv.pool == target.name && model::is_kept_or_released(lv);
+  };
+  if (model::next_extension(group, target).metadata.value != 0 ||
+      std::ranges::none_of(group.logical_volumes, holds_space))
+    return false;
+  if (!pool.waits_since) pool.waits_since = Clock::now();
+  if (Clock::now() - *pool.waits_since > kLongestWaitForReleases) return false;
+  pool.retry_at = due_ = Clock::now() + kFillingInterval;
+  return true;
 }
 
 void Monitor::enforce_limits() {
@@ -92,17 +118,23 @@ bool Monitor::extend_pools() {
   return extended;
 }
 
-bool Monitor::has_reached_threshold(const model::ThinPoolTarget& target, Pool& pool) {
-  const auto reading = executor_.report_step("dmsetup status", target.name, kProbeTimeout);
+std::optional<model::PoolUsage> Monitor::read_usage(const std::string& name, Pool& pool) {
+  const auto reading = executor_.report_step("dmsetup status", name, kProbeTimeout);
   const auto status = devmapper::DeviceMapper{}.thin_pool(group_id_, pool.id);
-  // The pool is inactive, or somebody has replaced it. Only the metadata shows which.
-  if (!status || !*status) return true;
+  if (!status || !*status) return std::nullopt;
   const model::PoolUsage now = (*status)->usage.value_or(model::PoolUsage{});
   if (std::exchange(pool.data_percent, now.data_percent) < now.data_percent)
     due_ = Clock::now() + kFillingInterval;
-  if (now.data_percent >= target.autoextend->threshold_percent ||
-      now.metadata_percent >= model::metadata_threshold(*target.autoextend))
+  return now;
+}
+
+bool Monitor::has_reached_threshold(const model::ThinPoolTarget& target, Pool& pool) {
+  const auto now = read_usage(target.name, pool);
+  // Without a usage, only the metadata shows what has happened to the pool.
+  if (!now || now->data_percent >= target.autoextend->threshold_percent ||
+      now->metadata_percent >= model::metadata_threshold(*target.autoextend))
     return true;
+  pool.waits_since.reset();
   recovery_.set_warning("extension of " + target.name, "");
   return false;
 }
@@ -140,6 +172,7 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   const std::string path = executor_.path(target.name);
   if (plan.no_space) recovery_.set_warning("extension of " + target.name, plan.no_space->message);
   if (plan.commands.empty()) return false;
+  if (awaits_releases(*state.group, target, pool)) return false;
   // Free extents may hold old data then, which only a pool that zeroes its chunks hides.
   const Status done = !reclaimed && model::skips_zeroing(*lv) ? reclaimed : execute_(plan, state);
   recovery_.set_warning("extension of " + target.name,

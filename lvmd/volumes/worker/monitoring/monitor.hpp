@@ -1,4 +1,5 @@
-// The worker's periodic duties: it extends thin pools [P-GROW-1] and enforces IO limits [P-IO-2].
+// The worker's periodic duties: it releases kept volumes [P-KEEP-4], extends thin pools
+// [P-GROW-1] and enforces IO limits [P-IO-2].
 #pragma once
 
 #include <chrono>
@@ -10,6 +11,7 @@
 #include "lvmd/volumes/worker/erasure/erasures.hpp"
 #include "lvmd/volumes/worker/execution/group_reader.hpp"
 #include "lvmd/volumes/worker/execution/lvm_executor.hpp"
+#include "lvmd/volumes/worker/monitoring/retention.hpp"
 #include "lvmd/volumes/worker/monitoring/throttle.hpp"
 #include "lvmd/volumes/worker/plan/plan.hpp"
 #include "lvmd/volumes/worker/recovery/recovery.hpp"
@@ -23,12 +25,13 @@ class Monitor {
   using Execute = std::function<Status(const Plan&, model::VgState&)>;
 
   Monitor(const model::ClassCatalog& catalog, GroupReader& group, LvmExecutor& executor,
-          Recovery& recovery, Erasures& erasures, Execute execute)
+          Recovery& recovery, Erasures& erasures, Retention& retention, Execute execute)
       : catalog_(catalog),
         group_(group),
         executor_(executor),
         recovery_(recovery),
         erasures_(erasures),
+        retention_(retention),
         execute_(std::move(execute)),
         throttle_(catalog) {}
 
@@ -36,10 +39,10 @@ class Monitor {
   // grow now, so that no request takes the space first.
   void update(const model::VgState& state);
 
-  // Returns the time until step() is due, or nullopt if the group uses neither feature.
+  // Returns the time until step() is due, or nullopt if the group needs none of this.
   [[nodiscard]] std::optional<std::chrono::milliseconds> due() const;
 
-  // Returns true if it has changed the group. Runs LVM only to extend a pool.
+  // Returns true if it has changed the group. Runs LVM only for such a change.
   [[nodiscard]] bool step();
 
   // Lifts the IO limits of a volume, until the first update() or step() after the result is
@@ -63,10 +66,17 @@ class Monitor {
     bool has_failed = false;
     // Since when the pool has been out of data space without an extension.
     std::optional<Clock::time_point> full_since{};
+    // Since when an extension has waited for the space of the pool's removed volumes.
+    std::optional<Clock::time_point> waits_since{};
   };
 
   void enforce_limits();
   void interrupt_move(const std::string& pool);
+  // Returns nullopt if the pool is inactive, or somebody has replaced it.
+  [[nodiscard]] std::optional<model::PoolUsage> read_usage(const std::string& name, Pool& pool);
+  [[nodiscard]] bool release_volume();
+  [[nodiscard]] bool awaits_releases(const model::VolumeGroup& group,
+                                     const model::ThinPoolTarget& target, Pool& pool);
   [[nodiscard]] bool extend_pools();
   [[nodiscard]] bool has_reached_threshold(const model::ThinPoolTarget& target, Pool& pool);
   [[nodiscard]] bool extend(const model::ThinPoolTarget& target, Pool& pool);
@@ -76,6 +86,7 @@ class Monitor {
   LvmExecutor& executor_;
   Recovery& recovery_;
   Erasures& erasures_;
+  Retention& retention_;
   Execute execute_;
   Throttle throttle_;
   std::string group_id_;

@@ -20,12 +20,13 @@ constexpr std::string_view kLastLine = "end";
 constexpr std::uint64_t kMaxCommits = 100;
 
 using Kind = Intent::Kind;
-constexpr std::array<std::pair<Kind, std::string_view>, 6> kKinds{{
+constexpr std::array<std::pair<Kind, std::string_view>, 7> kKinds{{
     {Kind::kCreate, "create"},
     {Kind::kSnapshot, "snapshot"},
     {Kind::kResize, "resize"},
     {Kind::kRemove, "remove"},
     {Kind::kRevert, "revert"},
+    {Kind::kUndelete, "undelete"},
     {Kind::kUndo, "undo"},
 }};
 
@@ -84,12 +85,13 @@ std::string to_text(const Intent& intent) {
   const std::string erase = intent.erase == model::Erase::kNone
                                 ? ""
                                 : fmt::format("erase={}\n", model::name_of(intent.erase));
+  const std::string keep = intent.keep.empty() ? "" : fmt::format("keep={}\n", intent.keep);
   return fmt::format(
       "{}\nkind={}\nvolume={}\nvg-id={}\nseqno={}\nlv-id={}\nclass={}\nsize={}\nopt={}\nsrc={}\n"
       "access={}\n{}{}\n",
       kFirstLine, to_string(intent.kind), intent.volume, intent.vg_id, intent.seqno, intent.lv_id,
       intent.creation.device_class, intent.creation.size.value, intent.creation.option_class,
-      intent.creation.source, intent.creation.access_type, erase, kLastLine);
+      intent.creation.source, intent.creation.access_type, erase + keep, kLastLine);
 }
 
 Result<Intent> intent_from_text(std::string_view text) {
@@ -130,6 +132,7 @@ Result<Intent> intent_from_text(std::string_view text) {
   const auto erase = model::parse_erase(value("erase"));
   if (!erase && !value("erase").empty()) return newer(fmt::format("erase={}", value("erase")));
   intent.erase = erase.value_or(model::Erase::kNone);
+  intent.keep = value("keep");
   if (intent.volume.empty()) return damaged("volume");
   if (intent.vg_id.empty()) return damaged("vg-id");
   return intent;

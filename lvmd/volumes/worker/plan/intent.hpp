@@ -21,8 +21,9 @@ struct Intent {
     kSnapshot,  // a new volume with the contents of its source
     kResize,
     kRemove,
-    kRevert,  // replaces the volume with a copy of the snapshot `creation.source`
-    kUndo,    // removes a new volume that could not be completed
+    kRevert,    // replaces the volume with a copy of the snapshot `creation.source`
+    kUndelete,  // gives a kept volume the name `volume`
+    kUndo,      // removes a new volume that could not be completed
   };
 
   Kind kind = Kind::kCreate;
@@ -36,6 +37,8 @@ struct Intent {
   model::CreationRecord creation;
   // For a change that can remove data, the `erase` setting that the class had when it began.
   model::Erase erase = model::Erase::kNone;
+  // For a removal that keeps the volume, its tag removed= [P-KEEP-1].
+  std::string keep{};
 
   // Returns true if clients must not see the volume while the intent exists.
   [[nodiscard]] bool hides_volume() const {

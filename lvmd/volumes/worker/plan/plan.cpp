@@ -13,6 +13,7 @@
 #include "lvmd/model/capacity/autoextend.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/metadata_space.hpp"
+#include "lvmd/model/capacity/retention.hpp"
 #include "lvmd/model/condition.hpp"
 #include "lvmd/model/disk_access.hpp"
 #include "lvmd/model/erasure.hpp"
@@ -24,6 +25,7 @@
 #include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/worker/plan/checks.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
+#include "lvmd/volumes/worker/plan/kept.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
 
 namespace lvmd::volumes::worker {
@@ -361,8 +363,16 @@ Result<Plan> plan_remove(const model::VolumeGroup& group, const model::ClassCata
   RETURN_IF_ERROR(check_no_backup(group, *lv));
   RETURN_IF_ERROR(check_no_dependents(group, *lv));
   RETURN_IF_ERROR(check_not_moving(*lv));
-  return checked(plan_remove_unchecked(
-      group, *lv, erase_for(group, *catalog.find_device_class(request.device_class), *lv)));
+  const model::DeviceClass& device_class = *catalog.find_device_class(request.device_class);
+  Plan plan = plan_remove_unchecked(group, *lv, erase_for(group, device_class, *lv));
+  if (device_class.keep_removed.count() != 0 && model::is_worth_keeping(group, *lv)) {
+    plan.intent.keep = model::removal_tag({.at = request.now,
+                                           .until = request.now + device_class.keep_removed,
+                                           .remover = request.remover,
+                                           .name = lv->name});
+    plan.commands = keep_commands(group, *lv, plan.intent.keep);
+  }
+  return checked(std::move(plan));
 }
 
 Plan plan_remove_unchecked(const model::VolumeGroup& group, const model::LogicalVolume& lv,

@@ -3,6 +3,7 @@
 // state, except those that query a device (P-REMOVE-3, P-MOUNT-7). Their errors go to the client.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <optional>
 #include <string>
@@ -74,6 +75,15 @@ struct RemoveRequest {
   std::string device_class;
   // If not empty, the volume must be a spare copy of the move with this id [P-MOVE-9].
   std::string spare_of{};
+  // For the record of a volume that is kept [P-KEEP-1].
+  std::string remover{};
+  std::chrono::sys_seconds now{};
+};
+
+struct UndeleteRequest {
+  // The UUID of the kept LV.
+  std::string id;
+  std::string name;
 };
 
 // Changes mutable tags, which have the form "lvmd.v1:KEY=VALUE".

@@ -21,6 +21,7 @@
 #include "lvmd/volumes/worker/execution/new_volume.hpp"
 #include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
+#include "lvmd/volumes/worker/plan/kept.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
 #include "lvmd/volumes/worker/recovery/revert_recovery.hpp"
 
@@ -68,6 +69,12 @@ const model::LogicalVolume* find_unattached_part(const model::VolumeGroup& group
   return nullptr;
 }
 
+Result<Progress> reinstate(const model::VolumeGroup& group, const model::LogicalVolume& lv,
+                           LvmExecutor& executor) {
+  const std::vector<lvm::LvmCommand> commands = reinstate_commands(group.name, lv);
+  return commands.empty() ? Progress::kSettled : run(executor, commands.front());
+}
+
 Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVolume& lv,
                         const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
   Status removable = check_no_dependents(group, lv);
@@ -76,13 +83,17 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
     // The client received no response and repeats its request.
     if (intent.kind == Intent::Kind::kRemove && removable.error().code == Code::kFailedPrecondition)
       // The interrupted removal may have deactivated it.
-      return lv.is_active() ? Progress::kSettled
-                            : run(executor, activate_command(executor.path(lv.name), lv));
+      return lv.is_active() || lv.skips_activation()
+                 ? reinstate(group, lv, executor)
+                 : run(executor, activate_command(executor.path(lv.name), lv));
     return std::unexpected(removable.error());
   }
   RETURN_IF_ERROR(undo_thick_snapshot(reader, executor, group, lv.name, lv.origin));
   Result<Progress> removed = Progress::kContinue;
-  for (const lvm::LvmCommand& command : removal_commands(group, lv, intent.erase))
+  // A volume that was to be kept is never destroyed instead, even if a disk is missing now.
+  for (const lvm::LvmCommand& command : intent.keep.empty()
+                                            ? removal_commands(group, lv, intent.erase)
+                                            : keep_commands(group, lv, intent.keep))
     if (removed) removed = run(executor, command);
   if (const model::VgState after = reader.read(); removed && after.group) {
     if (after.group->find(lv.name) == nullptr) remove_links(lv, executor);
@@ -184,6 +195,7 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
   const model::LogicalVolume* const lv = group.find(intent.volume);
   if (lv == nullptr || !intent.refers_to(*lv))
     return settled_if(remove_leftovers(group, intent, catalog, reader, executor));
+  if (intent.kind == Intent::Kind::kUndelete) return reinstate(group, *lv, executor);
   // Loading the size destroys nothing, however old the record is.
   if (intent.kind != Intent::Kind::kResize && !intent.is_recent(group))
     return fail(Code::kFailedPrecondition,

@@ -69,7 +69,8 @@ TEST_CASE("the parser reads a linear volume of two segments", "[metadata]") {
   CHECK(lv.size == model::Extents{80});
   CHECK(lv.tags == std::vector<std::string>{"lvmd.v1:class=ssd", "team/a"});
   CHECK(lv.allocation == 'i');
-  CHECK(lv.pv_indexes == std::vector<std::size_t>{0, 1});
+  REQUIRE(lv.pv_extents.size() == 2);
+  CHECK(lv.pv_extents.at(0) + lv.pv_extents.at(1) == 80);
   CHECK((lv.visible && lv.readable && lv.writable));
   CHECK_FALSE((lv.fixed_minor || lv.activation_skip));
 }
@@ -118,7 +119,7 @@ TEST_CASE("the parser reads a thin volume and its snapshot", "[metadata]") {
   CHECK(thin.kind == LvKind::kThin);
   CHECK(thin.pool == "pool");
   CHECK(thin.origin.empty());
-  CHECK(thin.pv_indexes.empty());
+  CHECK(thin.pv_extents.empty());
   const LvMetadata& snap = find(*group, "snap");
   CHECK(snap.origin == "thin");
   CHECK(snap.activation_skip);
