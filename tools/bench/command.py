@@ -67,6 +67,8 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         help="for cluster: the numbers of nodes (default: 50 500 5000)")
     parser.add_argument("--activate", action="store_true",
                         help="also activate the volumes that are added to the first 12")
+    parser.add_argument("--keep-removed", action="store_true",
+                        help="for peer: lvmd keeps removed volumes; the numbers are only printed")
     parser.add_argument("--own", type=_own, default=1000, metavar="N",
                         help="for reconcile: the number of CRs of the node at the restart (default: "
                         "1000); before it, at most a hundred of them")
@@ -99,7 +101,8 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     options = Options(
         calls=arguments.calls or _CALLS, volumes=volumes, clusters=clusters,
         activate=arguments.activate, pods=arguments.calls or _PODS, own=arguments.own,
-        foreign=arguments.foreign, turns=arguments.calls or _TURNS, megabytes=arguments.megabytes)
+        foreign=arguments.foreign, turns=arguments.calls or _TURNS, megabytes=arguments.megabytes,
+        keep_removed=arguments.keep_removed)
     done = int(bench.run(progress, output, options))
     if done != 0 or arguments.name != _ALL:
         return done

@@ -27,11 +27,14 @@ for i in 1 2 3 4 5; do lvcreate -q -y -V 8M -n thin$i --thinpool vg0/pool0; done
 _CONFIG = """\
 socket-name: {socket}
 device-classes:
-  - {{name: ssd, volume-group: vg0, default: true, spare-gb: 0}}
+  - name: ssd
+    volume-group: vg0
+    default: true
+    spare-gb: 0{keep}
   - name: thin
     volume-group: vg0
     type: thin
-    spare-gb: 0
+    spare-gb: 0{keep}
     thin-pool: {{name: pool0, overprovision-ratio: 1000.0}}
 """
 # When the unit is idle, a line for each of its processes: PSS and private dirty memory in kB.
@@ -157,10 +160,11 @@ def count_volumes(machine: Machine) -> int:
 
 
 @contextmanager
-def running(machine: Machine, daemon: Daemon) -> Iterator[None]:
+def running(machine: Machine, daemon: Daemon, keep_removed: bool = False) -> Iterator[None]:
     """In the context, the daemon serves vg0 alone. At its end the daemon is stopped and udev is
     idle."""
-    config = _CONFIG.format(socket=daemon.socket) + daemon.config_extra
+    keep = "\n    keep-removed: 24h" if keep_removed else ""
+    config = _CONFIG.format(socket=daemon.socket, keep=keep) + daemon.config_extra
     machine.write_file(daemon.config, config.encode())
     machine.run(f"udevadm settle && {daemon.start}", timeout=_SLOW_SECONDS, check=True)
     try:
@@ -168,6 +172,12 @@ def running(machine: Machine, daemon: Daemon) -> Iterator[None]:
     except Exception as error:
         raise BenchError(f"{error}\n{_journal(machine, daemon.unit)}") from error
     machine.run(f"systemctl stop {daemon.unit} && udevadm settle",
+                timeout=_SLOW_SECONDS, check=True)
+
+
+def release_all(machine: Machine) -> None:
+    """Returns when the volumes that lvmd has kept are gone."""
+    machine.run("lvmctl release --all --yes && while lvs vg0 | grep -q e7a5ed00; do sleep 1; done",
                 timeout=_SLOW_SECONDS, check=True)
 
 

@@ -25,6 +25,7 @@ class Options:
     turns: int
     megabytes: int
     clusters: tuple[tuple[int, int], ...] = ()
+    keep_removed: bool = False
 
     def words(self) -> str:
         """As arguments of `./dev bench peer`."""

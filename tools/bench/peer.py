@@ -48,11 +48,12 @@ def measure(machine: Machine, options: Options, progress: Progress, output: Path
         told = Run(f"./dev bench peer {replace(options, volumes=(size,)).words()}")
         with progress.step(f"making a volume group with {size} volumes"):
             volumes = fixture.group_of(machine, size, options.activate)
-        taken = _round(machine, options.calls, volumes, progress)
+        taken = _round(machine, options, volumes, progress)
         # Written after each round, because a later one takes long and may fail.
         stored = {"run": told.told(machine), **report.peer_report([taken])}
-        (output / f"peer-{volumes}.json").write_text(json.dumps(stored, indent=2) + "\n",
-                                                     encoding="utf-8")
+        if not options.keep_removed:
+            (output / f"peer-{volumes}.json").write_text(json.dumps(stored, indent=2) + "\n",
+                                                         encoding="utf-8")
         print(f"\n{report.peer_table(taken)}\n", flush=True)
         if volumes >= _MANY_VOLUMES:
             print(f"{_lvmctl_list(machine, p50(taken.ours, 'GetLVList thick'))}\n", flush=True)
@@ -79,16 +80,17 @@ def turns(calls: int) -> Iterator[tuple[Daemon, int, int]]:
         yield who, changes, _OUR_READS // 2 if who == OURS else changes
 
 
-def _round(machine: Machine, calls: int, volumes: int, progress: Progress) -> report.Round:
+def _round(machine: Machine, options: Options, volumes: int, progress: Progress) -> report.Round:
     times: dict[Daemon, list[Samples]] = {who: [] for who in _ORDER}
     memory = {OURS: 0, PEER: 0}
-    for number, (who, changes, reads) in enumerate(turns(calls), 1):
+    for number, (who, changes, reads) in enumerate(turns(options.calls), 1):
         label = f"{who.label}, {volumes} volumes (turn {number} of {len(_ORDER)})"
 
         def tell(text: str, label: str = label) -> None:
             progress(f"{label}: {text}")
 
-        with progress.step(label), fixture.running(machine, who):
+        keeps = options.keep_removed and who == OURS
+        with progress.step(label), fixture.running(machine, who, keeps):
             if who == OURS:
                 # Its reads are so short that all of them would compete with its start.
                 programs.bench_client(machine, who.socket, lambda text: None, reads=reads)
@@ -96,6 +98,8 @@ def _round(machine: Machine, calls: int, volumes: int, progress: Progress) -> re
                 programs.bench_client(machine, who.socket, tell, reads=reads, changes=changes))
             # Measured after the calls, because memory use grows with work.
             memory[who] = max(memory[who], fixture.memory(machine, who).pss_kb)
+            if keeps:
+                fixture.release_all(machine)
         left = fixture.count_volumes(machine)
         if left != volumes:
             raise BenchError(f"{label} left {left} volumes of {volumes}: later times would be of "
