@@ -11,7 +11,7 @@
 namespace lvmd::inline api {
 namespace {
 
-// The keys are on the disks, so they must not change.
+// The keys are on the disks, so they must not change. lvmd relies on `released` being first.
 constexpr StringFields<PersistentVolumeRecord, 11> kRecordFields{{
     {"released", &PersistentVolumeRecord::released},
     {"name", &PersistentVolumeRecord::name},

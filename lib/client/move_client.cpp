@@ -98,7 +98,7 @@ Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer) {
     return fail(
         Code::kFailedPrecondition,
         "the source is thick and has {} bytes, but the thin pool of the target has room for "
-        "{}: extend that pool",
+        "{}: extend that pool, or release its removed volumes",
         offer.size_bytes(), target.room_bytes());
   return {};
 }

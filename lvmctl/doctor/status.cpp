@@ -162,6 +162,9 @@ std::string overview_text(const Overview& overview) {
   std::string text = health_text(overview.node);
   for (const std::vector<Row>* const rows : {&groups, &pools, &classes, &jobs})
     if (rows->size() > 1) text += "\n" + table(*rows);
+  const auto keeps = [](const auto& group) { return !group.removed_volumes().empty(); };
+  if (std::ranges::any_of(overview.node.volume_groups(), keeps))
+    text += "\nAVAILABLE includes the space of the volumes in `lvmctl list --removed`.\n";
   return text;
 }
 

@@ -67,8 +67,8 @@ Result<Volume> find_volume(const v1::NodeStatus& node, std::string_view name,
     return fail(Code::kUnavailable, "cannot look for volume \"{}\" in volume group {}: {}", name,
                 unreadable->name(), unreadable->message());
   return fail(Code::kNotFound,
-              "there is no volume \"{}\": `lvmctl list` shows the volumes, and a claim is written "
-              "as NAMESPACE/NAME",
+              "there is no volume \"{}\": `lvmctl list` shows the volumes, with --removed those "
+              "that can be brought back, and a claim is written as NAMESPACE/NAME",
               name);
 }
 

@@ -6,11 +6,9 @@
 #include <algorithm>
 
 #include "lib/api/names.hpp"
-#include "lib/api/persistent_volume_record.hpp"
 #include "lib/base/reason.hpp"
 #include "lib/cli/terminal.hpp"
 #include "lvmctl/volumes/volumes.hpp"
-#include "lvmd/v1/owner.grpc.pb.h"
 #include "lvmd/v1/volume.grpc.pb.h"
 
 namespace lvmd::cli {
@@ -60,16 +58,6 @@ Result<std::vector<RemovedVolume>> select(Daemon& daemon, const RemovedOptions& 
   return all_removed(node);
 }
 
-// Otherwise `lvmctl export` would refuse the volume of a deleted claim.
-Status renew_claim(Daemon& daemon, const client::VolumeName& name, const v1::VolumeStatus& volume) {
-  PersistentVolumeRecord record = parse_persistent_volume_record(volume.persistent_volume());
-  if (std::exchange(record.released, "").empty() || name.device_class.empty()) return {};
-  auto request = client::make_volume_request<v1::SetOwnerRequest>(name);
-  request.set_persistent_volume(to_string(record));
-  RETURN_IF_ERROR(daemon.call<v1::OwnerService>(&v1::OwnerService::Stub::SetOwner, request));
-  return {};
-}
-
 Status undelete(Daemon& daemon, const GlobalOptions& global, const RemovedVolume& removed,
                 const std::string& name) {
   const v1::VolumeStatus& volume = removed.status.volume();
@@ -86,7 +74,6 @@ Status undelete(Daemon& daemon, const GlobalOptions& global, const RemovedVolume
     done.error().message += ": choose another name with --name";
   RETURN_IF_ERROR(done);
   const client::VolumeName key{name, volume.device_class()};
-  RETURN_IF_ERROR(renew_claim(daemon, key, volume));
   std::string sentence = fmt::format("Volume {} is back.", name);
   if (volume.retired())
     sentence += " It is the outdated copy of a volume that has moved, and stays inactive.";
@@ -113,7 +100,9 @@ Result<RemovedVolume> find_removed(const v1::NodeStatus& node, const std::string
   }
   if (found.size() == 1) return found.front();
   if (found.empty())
-    return fail(Code::kNotFound, "lvmd keeps no removed volume \"{}\": see `lvmctl list --removed`",
+    return fail(Code::kNotFound,
+                "lvmd keeps no removed volume \"{}\": see `lvmctl list --removed`, or "
+                "`lvmctl list` if it may be back already",
                 name);
   return fail(Code::kInvalidArgument,
               "\"{}\" names several removed volumes: pass one of the IDs {}", name,

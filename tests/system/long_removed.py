@@ -7,6 +7,8 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests import documents
+
 from .disk_host import DISKS, DiskHost, disk_host
 from .lvmctl_host import CONFIG, DENIED, FAILED, MIB, NOT_FOUND, UNAVAILABLE, member_of
 
@@ -89,7 +91,7 @@ def test_attributes_and_limits_return_and_nobody_else_reaches_the_data(host: Dis
         assert answer.code == "INVALID_ARGUMENT"
     host.refuses("release secret --yes", DENIED, before=member_of("lvmd"))
     host.refuses("undelete dropped", NOT_FOUND)
-    host.follow("undelete-volume", NAME="secret")
+    host.shell("NAME=secret\n" + documents.block("undelete-volume"))
     for key in ("encrypted", "ioLimits", "sizeBytes", "content", "state"):
         assert host.json("describe secret")[key] == described[key]
     host.ctl("revert secret before --yes")
@@ -166,6 +168,17 @@ def test_a_pool_releases_before_it_grows(host: DiskHost) -> None:
     assert (kept(host), host.shell(size)) == (["younger"], before)
 
 
+def test_a_move_does_not_count_on_the_size_of_a_kept_volume(host: DiskHost) -> None:
+    """[P-KEEP-3]"""
+    configure(host, "/autoextend:/,+3d")
+    write(host, "live", 36, "--class thin")
+    host.ctl("create empty 100Mi --class thin")
+    remove(host, "empty")
+    host.ctl("create source 48Mi")
+    host.refuses("move source --class thin", FAILED, "has room for")
+    assert kept(host) == ["empty"]
+
+
 def test_a_removal_relieves_a_full_pool(host: DiskHost) -> None:
     """[P-KEEP-4]"""
     configure(host, "/autoextend:/,+3d")
@@ -229,7 +242,13 @@ def test_kept_volumes_do_not_block_the_removal_of_a_disk(host: DiskHost) -> None
     checksums = {name: digest(host, name) for name in ("small", "live")}
     remove(host, "large", "small")
     assert kept(host) == ["large", "small"]
-    assert "releases removed volumes" in host.change(f"disk remove {DISKS[0]}")
+    plan = host.change(f"disk remove {DISKS[0]}")
+    assert "removed volume large" in plan and "small" not in plan
     host.ctl("undelete small")
     assert {name: digest(host, name) for name in host.volumes()} == checksums
+    host.change(f"setup --disk {DISKS[0]}")
+    configure(host, "s/default: true/&\\n    lvcreate-options: [--type=raid1, --mirrors=1]/")
+    host.ctl("create mirrored 32Mi")
+    remove(host, "mirrored")
+    assert "removed volume mirrored" in host.change(f"disk remove {DISKS[0]}")
     host.change(f"setup --disk {DISKS[0]}")

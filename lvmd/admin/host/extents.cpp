@@ -75,6 +75,9 @@ class Evacuation {
     std::vector<Segment> left = segments_to_move(state.segments, move_.pv);
     std::erase_if(left, [this](const Segment& each) { return stays(each.lv); });
     if (left.empty()) return finish(state);
+    if (std::ranges::any_of(group.logical_volumes, model::is_marked_for_release))
+      return fail(Code::kAborted,
+                  "lvmd has not released the removed volumes yet: see `lvmctl status`");
     const Segment& source = left.front();
     const auto targets =
         Placement{state.segments, destinations(group, move_.pv, move_.preferred)}.take(
@@ -136,22 +139,16 @@ class Evacuation {
 
   // An erasure frees extents, and may have ended just after the segments were read.
   Result<bool> no_space(const model::VolumeGroup& group, const std::string& lv) {
-    const auto will_go = [&group](const model::LogicalVolume& each) {
-      return model::is_kept_or_released(each) && each.pool.empty() &&
-             (model::erasure_of(each) || model::is_short_of_space(group));
-    };
-    if (std::ranges::any_of(group.logical_volumes, will_go))
-      return fail(Code::kAborted,
-                  "lvmd must first release and erase removed volumes: see `lvmctl status`")
-          .because(reason::kErasureUnderWay);
     const bool is_erasing = model::pending_erasure_size(group).value != 0;
-    const bool is_final = lacked_space_ && !is_erasing;
+    const bool is_final = lacked_space_;
     lacked_space_ = !is_erasing;
+    if (is_erasing)
+      return fail(Code::kAborted,
+                  "lvmd must run, and first erase removed volumes: `lvmctl status` shows the time")
+          .because(reason::kErasureUnderWay);
     return fail(
         is_final ? Code::kResourceExhausted : Code::kAborted,
-        "the other disks no longer have space for {}: add one with `lvmctl setup --disk` or "
-        "release removed volumes, and repeat this command",
-        lv);
+        "the other disks no longer have space for {}: repeat this command, which plans again", lv);
   }
 
   const action::MoveExtents& move_;
@@ -239,6 +236,7 @@ Status move_extents(const Query& query, const action::MoveExtents& move) {
   Evacuation evacuation{move};
   const Query layout{
       .volume_group = query.volume_group, .classes = query.classes, .with_layout = true};
+  std::string noted;
   for (int attempts = 0;;) {
     // lvmd creates, expands and removes volumes between the moves.
     ASSIGN_OR_RETURN(const auto state, read_state(layout));
@@ -250,7 +248,8 @@ Status move_extents(const Query& query, const action::MoveExtents& move) {
     if (moved.error().reason == reason::kErasureUnderWay) attempts = std::min(attempts, 2);
     if (moved.error().code != Code::kAborted || attempts == kMostMoveAttempts)
       return std::unexpected(moved.error());
-    if (attempts > 1) cli::note("trying again: " + moved.error().message);
+    if (attempts > 1 && std::exchange(noted, moved.error().message) != moved.error().message)
+      cli::note("trying again: " + noted);
     std::this_thread::sleep_for(kMoveRetry);
   }
 }

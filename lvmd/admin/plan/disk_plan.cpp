@@ -84,11 +84,20 @@ std::vector<const LogicalVolume*> lost_volumes(const GroupState& state) {
   return lost;
 }
 
+std::string describe_kept(const LogicalVolume& lv) {
+  return fmt::format("\n       removed volume {} ({})", model::removal_of(lv).name,
+                     cli::format_size(lv.size.value));
+}
+
 // Returns a line for each lost volume, with its claim.
 std::string describe_loss(const GroupState& state) {
   std::string text;
   for (const LogicalVolume* const lv : lost_volumes(state)) {
-    if (model::is_removed(*lv)) continue;
+    if (model::erasure_of(*lv)) continue;
+    if (model::is_kept(*lv)) {
+      text += describe_kept(*lv);
+      continue;
+    }
     const auto claim = model::claim_of(lv->tags);
     text += fmt::format("\n       {} {} ({}){}{}",
                         lv->role == model::LvRole::kThinPool ? "thin pool" : "volume", lv->name,
@@ -278,17 +287,39 @@ class PvRemoval {
     return ids;
   }
 
-  // lvmd releases kept volumes while a disk is being removed [P-KEEP-4]. Which ones it releases is
-  // not known yet, so any disk may get extents then.
+  // Like place(), but counts on erasures. If their space does not suffice, it plans the release of
+  // the oldest kept volumes [P-KEEP-4].
   [[nodiscard]] Result<std::set<std::string>> find_targets(const PhysicalVolume& old,
-                                                           const std::string& preferred) const {
-    if (auto targets = place(old, preferred, state_.segments)) return targets;
+                                                           const std::string& preferred) {
     std::vector<Segment> segments = state_.segments;
-    for (Segment& each : segments)
-      if (const auto* const lv = state_.owner_of(each.lv);
-          lv != nullptr && model::is_kept_or_released(*lv))
-        each.lv.clear();
-    RETURN_IF_ERROR(place(old, preferred, std::move(segments)));
+    if (auto targets = place(old, preferred, segments)) return targets;
+    const auto set_free = [&](const LogicalVolume& lv) {
+      for (Segment& each : segments)
+        if (state_.owner_of(each.lv) == &lv) each.lv.clear();
+    };
+    std::vector<const LogicalVolume*> kept;
+    for (const LogicalVolume& lv : state_.group.logical_volumes)
+      if (model::erasure_of(lv) || model::is_marked_for_release(lv))
+        set_free(lv);
+      else if (model::is_kept(lv) && lv.pool.empty())
+        kept.push_back(&lv);
+
+    action::Lvm mark{{"lvchange", "--addtag", model::private_tag(model::kReleaseKey, "disk")}};
+    std::string ids;
+    std::string names;
+    for (const LogicalVolume* const lv : kept) {
+      if (place(old, preferred, segments)) break;
+      set_free(*lv);
+      mark.command.push_back(state_.path_of(lv->name));
+      ids += " " + lv->id;
+      names += describe_kept(*lv);
+    }
+    RETURN_IF_ERROR(place(old, preferred, segments));
+    if (!ids.empty())
+      plan_.steps.push_back({"release" + ids,
+                             "Destroy these volumes, because their space is needed:" + names,
+                             {mark}});
+    // The order in which space becomes free is unknown, so any disk may get extents.
     const std::vector<std::string> all = destinations(plan_.group, old.id, preferred);
     return std::set(all.begin(), all.end());
   }
@@ -438,8 +469,6 @@ Steps evacuation_steps(const GroupState& state, const PhysicalVolume& pv,
                fmt::format("Stop allocations on {}, and move {} to {}", pv.name(),
                            cli::format_size(used.value), label),
                {action::EndMove{}, close, action::MoveExtents{pv.id, preferred}}}};
-  if (std::ranges::any_of(state.group.logical_volumes, model::is_kept))
-    steps.front().description += ". If space gets short, lvmd releases removed volumes";
   plan_release(state, pv, force, steps);
   return steps;
 }

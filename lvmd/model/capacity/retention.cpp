@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "lib/base/disks.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/base/split.hpp"
 #include "lvmd/model/capacity/autoextend.hpp"
@@ -31,10 +30,8 @@ std::string_view pool_of(const DeviceClass& device_class) {
 bool is_under_erasure(const LogicalVolume& lv) { return erasure_of(lv).has_value(); }
 
 VolumeGroup without(VolumeGroup group, bool (*is_gone)(const LogicalVolume&)) {
-  std::map<std::string, double> virtual_bytes;
   for (const LogicalVolume& lv : group.logical_volumes) {
     if (!is_gone(lv)) continue;
-    virtual_bytes[lv.pool] += static_cast<double>(lv.size.value);
     group.copies.free.value += min_metadata_bytes(lv.tags).value;
     for (const auto& [disk, count] : lv.extents) {
       PhysicalVolume& pv = group.physical_volumes.at(disk);
@@ -44,11 +41,6 @@ VolumeGroup without(VolumeGroup group, bool (*is_gone)(const LogicalVolume&)) {
     }
   }
   std::erase_if(group.logical_volumes, is_gone);
-  for (LogicalVolume& pool : group.logical_volumes)
-    if (pool.usage)
-      pool.usage->data_percent = std::max(
-          0.0, pool.usage->data_percent -
-                   (100 * virtual_bytes[pool.name] / static_cast<double>(pool.size.value)));
   return group;
 }
 
@@ -81,6 +73,10 @@ bool keeps_a_pool_from_growing(const VolumeGroup& group, const ClassCatalog& cat
     if (next_extension(group, *pool).obstacle.empty()) return false;
     return next_extension(after_releases(group), *pool).is_possible();
   });
+}
+
+bool is_short_of_space(const VolumeGroup& group) {
+  return 5 * after_erasures(group).free().value < group.size().value;
 }
 
 }  // namespace
@@ -123,6 +119,10 @@ bool is_kept_or_released(const LogicalVolume& lv) {
   return is_kept(lv) || (erasure_of(lv) && find_value(lv.tags, kRemovedKey));
 }
 
+bool is_marked_for_release(const LogicalVolume& lv) {
+  return is_kept(lv) && find_value(lv.tags, kReleaseKey);
+}
+
 const DeviceClass* class_at(const ClassCatalog& catalog, const VolumeGroup& group,
                             const LogicalVolume& lv) {
   return class_with_pool(catalog, group, lv.pool);
@@ -146,19 +146,6 @@ Result<Bytes> offered(const VolumeGroup& group, const DeviceClass& device_class)
   return available(after_releases(group), device_class);
 }
 
-bool is_short_of_space(const VolumeGroup& group) {
-  std::uint64_t size = 0;
-  std::uint64_t used = 0;
-  for (const PhysicalVolume& pv : group.physical_volumes) {
-    if (std::ranges::count(pv.tags, kRemovalTag) == 0) size += pv.size.value;
-    used += pv.size.value - pv.free.value;
-  }
-  for (const LogicalVolume& lv : group.logical_volumes)
-    if (erasure_of(lv))
-      for (const auto& [disk, count] : lv.extents) used -= count;
-  return 5 * used > 4 * size;
-}
-
 std::optional<Release> next_release(const VolumeGroup& group, const ClassCatalog& catalog,
                                     const Circumstances& circumstances) {
   // The oldest comes first.
@@ -177,6 +164,8 @@ std::optional<Release> next_release(const VolumeGroup& group, const ClassCatalog
       return Release{oldest_in(pool.name), "its thin pool has reached its threshold"};
   // After a commit without a disk, that disk needs an administrator. Only writers are worth that.
   if (!check_complete(group)) return std::nullopt;
+  for (const LogicalVolume* const lv : kept)
+    if (is_marked_for_release(*lv)) return Release{lv, "the removal of a disk needs its space"};
   if (const auto& pool = circumstances.requested; pool && oldest_in(*pool) != nullptr)
     return Release{oldest_in(*pool), "a request needs its space"};
   if (const LogicalVolume* const thick = oldest_in("")) {

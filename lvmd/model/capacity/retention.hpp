@@ -15,6 +15,8 @@
 namespace lvmd::model {
 
 inline constexpr std::string_view kRemovedKey = "removed";
+// The tag with which a confirmed plan of `lvmctl disk` asks lvmd to release a kept LV.
+inline constexpr std::string_view kReleaseKey = "release";
 // Each kept volume makes every LVM command of its group a little slower.
 inline constexpr std::ptrdiff_t kMaxKeptVolumes = 200;
 
@@ -37,13 +39,15 @@ struct RemovalRecord {
 // True for a kept LV, and for one that is being erased after its release.
 [[nodiscard]] bool is_kept_or_released(const LogicalVolume& lv);
 
+[[nodiscard]] bool is_marked_for_release(const LogicalVolume& lv);
+
 // Returns the class that uses the pool of `lv`, or the group's thick class, or null.
 [[nodiscard]] const DeviceClass* class_at(const ClassCatalog& catalog, const VolumeGroup& group,
                                           const LogicalVolume& lv);
 
 // Return the group as it will be when its erasures have ended, and when its kept volumes are gone
 // too. The results only tell whether something fits: the positions of their free extents are wrong,
-// and the usage of their pools is a lower bound.
+// and their pools have the present usage, because the space of a thin volume may be shared.
 [[nodiscard]] VolumeGroup after_erasures(VolumeGroup group);
 [[nodiscard]] VolumeGroup after_releases(VolumeGroup group);
 
@@ -51,9 +55,6 @@ struct RemovalRecord {
 [[nodiscard]] bool offers_removed_space(const VolumeGroup& group, const DeviceClass& device_class);
 // The capacity that clients are told: available(), with that space.
 [[nodiscard]] Result<Bytes> offered(const VolumeGroup& group, const DeviceClass& device_class);
-
-// True if less than a fifth of the group will be free after its erasures and removals of disks.
-[[nodiscard]] bool is_short_of_space(const VolumeGroup& group);
 
 // What next_release() cannot read from the group. The sets have the UUIDs of LVs.
 struct Circumstances {

@@ -107,12 +107,17 @@ TEST_CASE("a working disk leaves only if all its extents have a place [P-DISK-2]
   CHECK(is_refused(remove_pv(host, "a", "/dev/a"), "same disk"));
   CHECK(outcome(remove_pv(host, "a", "/dev/c")) ==
         "extend-group /dev/c, move a, erase a, reduce a");
-  SECTION("a kept volume is no obstacle [P-KEEP-4]") {
-    host.pv("b", 106).lv("e7a5ed00-0000-8000-8000-00000000001c", "a", 50);
-    host.lv("e7a5ed00-0000-8000-8000-00000000002c", "b", 10);
-    CHECK(outcome(remove_pv(host, "a")) == "move a, erase a, reduce a");
-    host.lv("more", "b", 1);
-    CHECK(is_refused(remove_pv(host, "a"), "too little space"));
+  SECTION("the oldest kept volumes make room, and only as many as needed [P-KEEP-4]") {
+    const auto remove_with_room = [&host](std::uint64_t extents) {
+      TestHost changed = host;
+      changed.pv("b", extents).lv("e7a5ed00-0000-8000-8000-00000000001c", "a", 50).id = "older";
+      changed.lv("e7a5ed00-0000-8000-8000-00000000002c", "b", 10).id = "younger";
+      return remove_pv(changed, "a");
+    };
+    CHECK(outcome(remove_with_room(166)) == "move a, erase a, reduce a");
+    CHECK(outcome(remove_with_room(116)) == "release older, move a, erase a, reduce a");
+    CHECK(outcome(remove_with_room(106)) == "release older younger, move a, erase a, reduce a");
+    CHECK(is_refused(remove_with_room(105), "too little space"));
   }
   SECTION("the spare of the pools moves too") {
     CHECK(outcome(remove_pv(TestHost{host}.pv("b", 106), "a")) == "move a, erase a, reduce a");

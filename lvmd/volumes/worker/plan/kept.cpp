@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "lib/base/reason.hpp"
 #include "lvmd/model/capacity/available.hpp"
@@ -104,16 +105,23 @@ Result<Plan> plan_undelete(const model::VolumeGroup& group, const model::ClassCa
   renamed.name = request.name;
   renamed.device.reset();
   // Its former owner would take it for an orphan, and remove it again.
-  const std::vector<std::string> owner = tags_with_key(*lv, model::kOwnerKey);
+  std::vector<std::string> outdated = tags_with_key(*lv, model::kOwnerKey);
+  std::ranges::move(tags_with_key(*lv, model::kReleaseKey), std::back_inserter(outdated));
   std::vector<std::string> missing;
+  // `lvmctl export` omits a volume whose record begins with this field (PersistentVolumeRecord).
+  if (const auto record = model::persistent_volume_of(lv->tags).value_or("");
+      record.starts_with("released=") && record.contains('&')) {
+    outdated.push_back(model::persistent_volume_tag(record));
+    missing.push_back(model::persistent_volume_tag(record.substr(record.find('&') + 1)));
+  }
   // Without the tag, an interrupted return would leave the volume inactive.
   if (tags_with_key(*lv, model::kRemovedKey).empty()) {
     missing.push_back(model::removal_tag({.name = request.name}));
-    renamed.tags.push_back(missing.front());
+    renamed.tags.push_back(missing.back());
   }
-  if (!owner.empty() || !missing.empty())
+  if (!outdated.empty() || !missing.empty())
     plan.commands.insert(plan.commands.end() - 1,
-                         tags_command(group.name, lv->name, missing, owner));
+                         tags_command(group.name, lv->name, missing, outdated));
   for (lvm::LvmCommand& command : reinstate_commands(group.name, renamed))
     plan.commands.push_back(std::move(command));
   return plan;

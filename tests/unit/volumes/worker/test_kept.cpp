@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include "lib/base/disks.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/capacity/retention.hpp"
 #include "lvmd/model/erasure.hpp"
@@ -141,6 +140,9 @@ TEST_CASE("the space of removed volumes is offered only by a class that keeps th
   CHECK(extents(keeping(), "thin") == 90);
   CHECK(model::available(model::after_erasures(group), keeping().device_classes[0])->value ==
         208 * kExtent);
+  // A thin volume may be empty, so a move cannot count on its size.
+  at(group, "pool0").usage = {.data_percent = 60};
+  CHECK(model::after_releases(group).find("pool0")->usage->data_percent == 60);
 }
 
 // The expectations are properties that follow from the rule, for every combination.
@@ -218,7 +220,7 @@ TEST_CASE("each need of live volumes releases a kept one [P-KEEP-4]", "[worker]"
     CHECK(released(group, {}, catalog) == "none");
   }
   SECTION("the removal of a disk") {
-    group.physical_volumes[1].tags = {std::string{lvmd::kRemovalTag}};
+    at(group, removed(2, false).name).tags.emplace_back("lvmd.v1:release=disk");
     CHECK(released(group) == "2");
   }
   SECTION("the metadata of the group") {
@@ -275,6 +277,13 @@ TEST_CASE("a volume returns without its owner, and a retired one stays inactive 
   CHECK(plan("plain").error().code == Code::kAlreadyExists);
   CHECK(plan(lv.name.c_str()).error().code == Code::kInvalidArgument);
   CHECK(plan("data", "2").error().code == Code::kNotFound);
+  SECTION("the volume of a deleted claim") {
+    lv.tags = {tag, "lvmd.v1:pv=released=true&name=pvc", "lvmd.v1:release=disk"};
+    CHECK(lines(*plan("data")).at(1) ==
+          "lvchange --addtag=lvmd.v1:pv=name=pvc --deltag=lvmd.v1:release=disk "
+          "--deltag=lvmd.v1:pv=released=true&name=pvc " +
+              path);
+  }
   SECTION("retired") {
     lv.tags = {tag, "lvmd.v1:retired=m"};
     CHECK(lines(*plan("data")).size() == 3);
