@@ -78,6 +78,7 @@ def test_a_pool_lacks_its_superblock_at_boot(source: str) -> None:
         host.ctl("create gone 32Mi --class thin")
         host.shell("dd if=/dev/zero of=/dev/vg/gone bs=1M count=20 conv=fsync")
         host.ctl("remove --yes gone")
+        host.ctl("release --yes gone")
         host.ctl(f"snapshot {claim.name} copy")
         host.shell(f"for n in $(seq 30); do yes $n | head -c 64K | dd of={claim.target}/$n conv=fsync; done")
         stop(claim)

@@ -163,6 +163,7 @@ def test_a_stale_disk_beside_another_pv_exposes_no_data() -> None:
         host.pull(DISKS[3])
         for name in ("a", "b"):
             host.ctl(f"remove --yes {name}")
+        host.ctl("release --all --yes")
         host.until("test $(lvs --noheadings vg | wc -l) = 1")
         host.ctl("create new 8Mi")
         host.await_status("data3) is missing")
