@@ -79,6 +79,20 @@ bool is_short_of_space(const VolumeGroup& group) {
   return 5 * after_erasures(group).free().value < group.size().value;
 }
 
+bool is_short_of_metadata_space(const VolumeGroup& group) {
+  const std::uint64_t quarter = group.copies.max_text_size.value / 4;
+  return group.copies.free.value < quarter && after_erasures(group).copies.free.value < quarter;
+}
+
+// The oldest comes first, because the names of kept LVs sort by their age.
+std::vector<const LogicalVolume*> releasable(const VolumeGroup& group,
+                                             const Circumstances& circumstances) {
+  std::vector<const LogicalVolume*> kept;
+  for (const LogicalVolume& lv : group.logical_volumes)
+    if (is_kept(lv) && !lv.is_moving && !circumstances.blocked.contains(lv.id)) kept.push_back(&lv);
+  return kept;
+}
+
 }  // namespace
 
 std::string removal_tag(const RemovalRecord& record) {
@@ -148,10 +162,7 @@ Result<Bytes> offered(const VolumeGroup& group, const DeviceClass& device_class)
 
 std::optional<Release> next_release(const VolumeGroup& group, const ClassCatalog& catalog,
                                     const Circumstances& circumstances) {
-  // The oldest comes first.
-  std::vector<const LogicalVolume*> kept;
-  for (const LogicalVolume& lv : group.logical_volumes)
-    if (is_kept(lv) && !lv.is_moving && !circumstances.blocked.contains(lv.id)) kept.push_back(&lv);
+  const std::vector<const LogicalVolume*> kept = releasable(group, circumstances);
   const auto oldest_in = [&kept](std::string_view pool) {
     const auto found = std::ranges::find(kept, pool, &LogicalVolume::pool);
     return found == kept.end() ? nullptr : *found;
@@ -176,8 +187,7 @@ std::optional<Release> next_release(const VolumeGroup& group, const ClassCatalog
   }
   if (std::ranges::count_if(group.logical_volumes, is_kept) > kMaxKeptVolumes)
     return Release{kept.front(), "the volume group has too many removed volumes"};
-  if (const std::uint64_t quarter = group.copies.max_text_size.value / 4;
-      group.copies.free.value < quarter && after_erasures(group).copies.free.value < quarter)
+  if (is_short_of_metadata_space(group))
     return Release{kept.front(), "less than a quarter of LVM's metadata area is free"};
   for (const LogicalVolume* const lv : kept)
     if (circumstances.expired.contains(lv->id)) return Release{lv, "its time has ended"};
