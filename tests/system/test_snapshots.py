@@ -104,7 +104,6 @@ def test_lost_writes_fail_each_snapshot_until_the_volume_is_closed(host: PoolHos
     assert "lost_writes" in [error["kind"] for error in usage.response["errors"]]
     if fs_type:
         host.refuses("unmount a", FAILED, "lost writes")
-        host.shell("udevadm settle")
         host.ctl("mount a")
     else:
         host.shell("losetup -D; udevadm settle")

@@ -2,6 +2,7 @@
 
 #include <linux/netlink.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <array>
 #include <cerrno>
@@ -139,5 +140,7 @@ Result<BlockEvents> UeventListener::drain() {
     result.events.push_back(*std::move(event));
   }
 }
+
+bool udev_is_busy() { return ::access("/run/udev/queue", F_OK) == 0; }
 
 }  // namespace lvmd::devmapper

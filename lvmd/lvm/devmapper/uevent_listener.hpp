@@ -73,4 +73,7 @@ class UeventListener {
   EventSource source_;
 };
 
+// Returns true while udevd has queued events. Based on libudev's udev_queue_get_queue_is_empty().
+[[nodiscard]] bool udev_is_busy();
+
 }  // namespace lvmd::devmapper

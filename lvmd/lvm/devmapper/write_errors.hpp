@@ -19,7 +19,7 @@ namespace lvmd::devmapper {
 [[nodiscard]] Status record_write_error_if_pool_fails(dev_t device);
 
 // Forgets earlier errors if `fd` is the only open descriptor of the volume. Call it before a new
-// user gets the volume.
+// user gets the volume. If there are errors, it waits up to 5 s for udev to close the volume.
 void forget_write_errors_if_unused(int fd, dev_t device);
 
 }  // namespace lvmd::devmapper

@@ -74,7 +74,7 @@ Status check_unused(const model::VolumeGroup& group, const model::LogicalVolume&
     }
     const auto users =
         filesystem::describe_device_uses(now.major, now.minor).value_or(std::vector<std::string>{});
-    is_slow = is_slow || udev_is_busy();
+    is_slow = is_slow || devmapper::udev_is_busy();
     if (!users.empty() ||
         std::chrono::steady_clock::now() > start + (is_slow ? kSlowCloseTimeout : kCloseTimeout))
       return in_use(lv, users, now);

@@ -71,11 +71,6 @@ std::pair<std::uint32_t, std::uint32_t> number_of(const model::DeviceState& devi
 
 }  // namespace
 
-bool udev_is_busy() {
-  std::error_code error;
-  return std::filesystem::exists("/run/udev/queue", error);
-}
-
 UdevBacklog::UdevBacklog(std::function<devmapper::BlockEvents()> receive,
                          std::function<bool()> is_busy, std::function<Clock::time_point()> now)
     : receive_(std::move(receive)), is_busy_(std::move(is_busy)), now_(std::move(now)) {

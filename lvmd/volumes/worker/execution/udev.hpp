@@ -61,9 +61,6 @@ class UdevScans {
   Clock::time_point idle_at_;
 };
 
-// Returns true while udevd has queued events. Based on libudev's udev_queue_get_queue_is_empty().
-[[nodiscard]] bool udev_is_busy();
-
 // Tracks the device-mapper uevents that udev has not handled yet (docs/internals/adr/0034). After
 // construction or a loss of events, it assumes that any device may have a pending remove event,
 // until udev is idle or kUncertainPeriod has passed. Not thread-safe.
@@ -78,7 +75,7 @@ class UdevBacklog {
 
   // `receive` returns the events that the kernel and udev have sent since its last call.
   explicit UdevBacklog(std::function<devmapper::BlockEvents()> receive,
-                       std::function<bool()> is_busy = &udev_is_busy,
+                       std::function<bool()> is_busy = &devmapper::udev_is_busy,
                        std::function<Clock::time_point()> now = &Clock::now);
 
   // Receives new events. Also call it between changes, because the socket buffer is small.

@@ -142,7 +142,7 @@ void await_removals(const model::LogicalVolume& lv, LvmExecutor& executor) {
   auto busy_at = begin;
   while (executor.udev_backlog().has_pending_removal(lv)) {
     const auto now = Clock::now();
-    if (udev_is_busy()) busy_at = now;
+    if (devmapper::udev_is_busy()) busy_at = now;
     if (now - busy_at > kIdleWait || now - begin > kUdevWait) {
       log::notice(fmt::format("udev has not handled the remove events of earlier devices and may "
                               "still delete the symlinks to {}: lvmd continues without waiting",
