@@ -36,20 +36,19 @@ class Verdict:
     target: str
     wanted: str
     measured: str
-    short: str
-    """The shortfall; empty if the goal is met."""
+    met: bool
+    ratio: float | None = None
+    """The measured value divided by the wanted one, if both are numbers."""
     commit: str = ""
     """The commit that was measured."""
-
-    @property
-    def met(self) -> bool:
-        return not self.short
 
     @property
     def outcome(self) -> str:
         if self.measured == _NOT_MEASURED:
             return "open"
-        return f"short by {self.short}" if self.short else "met"
+        if self.met:
+            return "met"
+        return "missed" if self.ratio is None else f"missed: {self.ratio:.2f}× the goal"
 
 
 def judge(peer: Stored | None, load: Stored | None, reconcile: Stored | None,
@@ -72,17 +71,17 @@ def judgement_table(verdicts: list[Verdict]) -> str:
 
 
 def at_most(target: str, value: float, limit: float, unit: str) -> Verdict:
-    short = "" if value <= limit else f"{(value / limit - 1) * 100:.1f} %"
-    return Verdict(target, f"≤ {_number(limit)}{unit}", f"{_number(value)}{unit}", short)
+    return Verdict(target, f"≤ {_number(limit)}{unit}", f"{_number(value)}{unit}", value <= limit,
+                   value / limit)
 
 
 def at_least(target: str, value: float, limit: float, unit: str) -> Verdict:
-    short = "" if value >= limit else f"{(1 - value / limit) * 100:.1f} %"
-    return Verdict(target, f"≥ {_number(limit)}{unit}", f"{_number(value)}{unit}", short)
+    return Verdict(target, f"≥ {_number(limit)}{unit}", f"{_number(value)}{unit}", value >= limit,
+                   value / limit)
 
 
 def _missing(target: str) -> Verdict:
-    return Verdict(target, "", _NOT_MEASURED, "all")
+    return Verdict(target, "", _NOT_MEASURED, met=False)
 
 
 def _of_peer(peer: Stored | None) -> Iterator[Verdict]:
@@ -170,12 +169,12 @@ def _is_restart(figure: Stored) -> bool:
 
 def _no_lvm_command(target: str, idle: Stored) -> Verdict:
     some = idle["lvm_commands"]
-    return Verdict(target, "none", "some" if some else "none", "some" if some else "")
+    return Verdict(target, "none", "some" if some else "none", met=not some)
 
 
 def _no_request(target: str, idle: Stored) -> Verdict:
     count = sum(csi_report.idle_requests(idle, program) for program in csi_report.PROGRAMS)
-    return Verdict(target, "none", str(count), str(count) if count else "")
+    return Verdict(target, "none", str(count), met=not count)
 
 
 def _number(value: float) -> str:

@@ -95,7 +95,7 @@ class Judgement(unittest.TestCase):
         for entry, volumes, limit in ((0, "12", 3.0), (10, "1,010", 2.0)):
             self.assertEqual(unmet("peer", "calls", entry, "ratio", value=limit), {})
             self.assertEqual(unmet("peer", "calls", entry, "ratio", value=limit * 0.75),
-                             {f"CreateLV thick at {volumes}: speedup": "short by 25.0 %"})
+                             {f"CreateLV thick at {volumes}: speedup": "missed: 0.75× the goal"})
 
     def test_each_figure_can_fall_short(self) -> None:
         for target, *path, bad in (
@@ -114,7 +114,7 @@ class Judgement(unittest.TestCase):
                 ("restore", "transfer", transfer_report.ONE, "restore", "ratio", 1.21),
                 ("second backup", "transfer", transfer_report.ONE, "of_first", 0.21)):
             [(found, outcome)] = unmet(*path, value=bad).items()
-            self.assertRegex(f"{found} {outcome}", f"^{target}.* short by")
+            self.assertRegex(f"{found} {outcome}", f"^{target}.* missed")
 
     def test_a_small_or_interrupted_run_leaves_targets_open(self) -> None:
         for *path, small in (("peer", "calls", 10, "volumes", 500),
