@@ -133,10 +133,11 @@ std::string unit_property(const std::string& unit, const std::string& property) 
 }
 
 bool is_service_foreign() {
-  // "{ path=/usr/sbin/lvmd ; argv[]=…"
+  // systemd prints the property as "{ path=/usr/sbin/lvmd ; argv[]=... }".
+  constexpr std::string_view kExecPathKey = "path=";
   const auto words = split(unit_property("lvmd.service", "ExecStart"), ' ');
-  return words.size() > 1 && words[1].starts_with("path=") &&
-         !is_same_path(words[1].substr(5), lvmd_program());
+  return words.size() > 1 && words[1].starts_with(kExecPathKey) &&
+         !is_same_path(words[1].substr(kExecPathKey.size()), lvmd_program());
 }
 
 int try_connect(const std::string& path) {
@@ -204,7 +205,8 @@ Kubelet find_kubelet() {
     if (arguments.empty()) continue;
     is_running = true;
     kubelet.node_name = node_name_in(arguments);
-    // Unlike the others, kubelet itself has no further source of its arguments.
+    // k3s and MicroK8s can get settings from elsewhere. A plain kubelet has all of them in its
+    // arguments, so a missing flag means the default.
     const bool is_complete = first_line(process->path() / "comm") == "kubelet";
     if (is_complete) kubelet.node_name = node_name_or_host(kubelet.node_name);
     if (const std::string root = flag_value(arguments, "root-dir"); root.starts_with('/')) {

@@ -140,7 +140,8 @@ Status report_omissions(const std::vector<std::string>& omissions) {
 }
 
 int run_main(const std::function<Status()>& body) try {
-  // cron, and `su` without a login shell, leave these out. LVM and wipefs are there.
+  // LVM and wipefs are in the sbin directories, which cron and `su` without a login shell leave out
+  // of PATH.
   const std::string path = environment("PATH");
   const std::string wider = (path.empty() ? "/usr/bin:/bin" : path) + ":/usr/sbin:/sbin";
   ::setenv("PATH", wider.c_str(), 1);  // NOLINT(concurrency-mt-unsafe)

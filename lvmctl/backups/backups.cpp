@@ -21,6 +21,12 @@
 namespace lvmd::cli {
 namespace {
 
+std::string replace_all(std::string text, std::string_view from, std::string_view to) {
+  for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size()))
+    text.replace(at, from.size(), to);
+  return text;
+}
+
 constexpr std::string_view kRestorePrefix = "lvmctl-";
 
 // lvmd skips a backup whose id is in the repository, so hosts that share one need different ids.
@@ -50,10 +56,12 @@ std::map<std::pair<std::string, std::string>, std::vector<v1::Backup>> scheduled
                            [](const v1::Backup& one) { return parse_time(one.time()); });
   std::map<std::pair<std::string, std::string>, std::vector<v1::Backup>> series;
   const std::string host = this_host();
-  for (v1::Backup& backup : backups)
-    if (!backup.schedule().empty() && (schedule.empty() || backup.schedule() == schedule) &&
-        backup.source().starts_with(host) && parse_time(backup.time()))
-      series[{backup.schedule(), backup.source()}].push_back(std::move(backup));
+  for (v1::Backup& backup : backups) {
+    if (backup.schedule().empty()) continue;
+    if (!schedule.empty() && backup.schedule() != schedule) continue;
+    if (!backup.source().starts_with(host) || !parse_time(backup.time())) continue;
+    series[{backup.schedule(), backup.source()}].push_back(std::move(backup));
+  }
   return series;
 }
 
@@ -175,11 +183,8 @@ Status back_up(const GlobalOptions& global, const RepositoryOptions& store,
                        removed.error().message));
   if (!done) {
     // The user does not know the temporary snapshot that lvmd names.
-    std::string message = done.error().message;
-    for (auto at = message.find(source.name); at != std::string::npos;
-         at = message.find(source.name, at + volume.name().size()))
-      message.replace(at, source.name.size(), volume.name());
-    return fail(done.error().code, "{}", message);
+    return fail(done.error().code, "{}",
+                replace_all(done.error().message, source.name, volume.name()));
   }
   report_backup(global, id,
                 fmt::format("Backed up the {} of volume {} as {}.", mode_name(done->mode()),
@@ -199,9 +204,11 @@ Status restore(const GlobalOptions& global, const RepositoryOptions& store,
   request.set_id(id);
   request.set_backup_id(backup.id());
   const auto done = repository.restore(request);
-  // No other attempt can fill this volume.
-  if (!done && done.error().code == Code::kOutOfRange && remove(daemon, target))
-    return fail(Code::kFailedPrecondition, "{}", done.error().message);
+  // The volume has a sector size that does not suit the backup, so no other attempt can fill it.
+  if (!done && done.error().code == Code::kOutOfRange) {
+    const auto removed = remove(daemon, target);
+    if (removed) return fail(Code::kFailedPrecondition, "{}", done.error().message);
+  }
   if (!done)
     return fail(done.error().code, "{}; repeat the command, or remove the incomplete volume {}",
                 done.error().message, target.name);
@@ -225,8 +232,9 @@ Status list_backups(const GlobalOptions& global, const RepositoryOptions& store)
                     mode_name(backup.mode()), listed.back()["content"].get<std::string>(),
                     backup.schedule(), backup.snapshot_id()});
   }
+  constexpr std::size_t kWideOnlyColumns = 2;
   if (global.format != Format::kWide)
-    for (Row& row : rows) row.resize(row.size() - 2);
+    for (Row& row : rows) row.resize(row.size() - kWideOnlyColumns);
   if (is_structured(global.format))
     print(serialize(listed, global.format));
   else
@@ -256,8 +264,9 @@ Status list_catalog(const GlobalOptions& global, const RepositoryOptions& store,
                       {"backups", std::move(backups)}});
     names += claim.name + "\n";
   }
+  constexpr std::size_t kWideOnlyColumns = 3;
   if (global.format != Format::kWide)
-    for (Row& row : rows) row.resize(row.size() - 3);
+    for (Row& row : rows) row.resize(row.size() - kWideOnlyColumns);
   if (is_structured(global.format))
     print(serialize(listed, global.format));
   else
@@ -275,7 +284,7 @@ Status check_backups(const GlobalOptions& global, const RepositoryOptions& store
   std::size_t failures = 0;
   for (const v1::Backup& backup : backups) {
     const Status verified = repository.verify(backup.id());
-    // These say nothing about the backup.
+    // These errors do not show whether the backup is intact, so they end the command.
     if (!verified &&
         (verified.error().code == Code::kCancelled || verified.error().code == Code::kUnavailable ||
          verified.error().code == Code::kPermissionDenied))

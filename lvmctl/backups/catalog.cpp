@@ -34,8 +34,9 @@ class Store {
         environment_.push_back(fmt::format("{}={}", name, value));
   }
 
-  // Returns them oldest first, and none if there is no repository.
+  // Returns the snapshots oldest first, and none if there is no repository.
   [[nodiscard]] Result<std::vector<ResticSnapshot>> snapshots(const std::string& repository) const {
+    // The exit code of restic 0.17 and newer for a repository that does not exist.
     constexpr int kNoRepository = 10;
     // restic would retry an unreachable store for a quarter of an hour.
     constexpr std::chrono::minutes kLongestCall{2};
@@ -100,9 +101,8 @@ Result<std::map<std::string, IndexedClaim>> select_claims(const ListSnapshots& l
   if (!options.claim.empty())
     claims[options.claim].paths.insert({options.claim, flat_path(options.claim)});
   std::erase_if(claims, [&options](const auto& one) {
-    return (!options.claim.empty() && one.first != options.claim) ||
-           (!options.namespace_name.empty() &&
-            !one.first.starts_with(options.namespace_name + "/"));
+    if (!options.claim.empty() && one.first != options.claim) return true;
+    return !options.namespace_name.empty() && !one.first.starts_with(options.namespace_name + "/");
   });
   return claims;
 }
@@ -114,9 +114,8 @@ void add_backups(CatalogClaim& claim, const std::string& path,
     const auto has_id = [&backup](const CatalogBackup& one) {
       return one.backup.id() == backup.id();
     };
-    if (backup.id().empty() || (!wanted_id.empty() && backup.id() != wanted_id) ||
-        std::ranges::any_of(claim.backups, has_id))
-      continue;
+    const bool is_wanted = wanted_id.empty() || backup.id() == wanted_id;
+    if (backup.id().empty() || !is_wanted || std::ranges::any_of(claim.backups, has_id)) continue;
     if (is_uuid(backup.id()))
       claim.backups.push_back({.path = path, .backup = std::move(backup)});
     else

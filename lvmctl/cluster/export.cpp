@@ -27,7 +27,7 @@ namespace {
 constexpr const char* kUnknownSource = "unknown-source";
 // csi-controller gives the backup of a node that does not exist to another one [C-NODE-5].
 constexpr const char* kAnyNode = "any-node";
-// On a content, with the namespace of its VolumeSnapshot.
+// A label of a VolumeSnapshotContent. Its value is the namespace of the VolumeSnapshot.
 constexpr const char* kExportLabel = "lvmd.io/exported-for";
 
 // The driver and the node that the objects name.
@@ -245,9 +245,10 @@ Result<std::vector<Exported>> select_for_export(const v1::NodeStatus& node,
       Exported volume = with_options(status, options);
       object_names[status.name()] = volume.record.name;
       // TopoLVM's volumes and abandoned ones have no owner.
-      const bool is_of_cluster = status.owner().starts_with(kKubeOwnerPrefix) ||
-                                 (status.owner().empty() && !is_temporary(status) &&
-                                  (is_uuid(status.name()) || !status.claim().empty()));
+      const bool is_unowned = status.owner().empty() && !is_temporary(status);
+      const bool looks_like_claim = is_uuid(status.name()) || !status.claim().empty();
+      const bool is_of_cluster =
+          status.owner().starts_with(kKubeOwnerPrefix) || (is_unowned && looks_like_claim);
       if (named.empty() ? is_of_cluster && !status.retired()
                         : named.contains(group.name() + "/" + status.name()))
         selected.push_back(std::move(volume));
@@ -284,7 +285,8 @@ void add_backup_manifests(Json& items, const HostConfig::Csi& csi, const std::st
   status.set_read_only(true);
   const Exported snapshot = with_options(status, {});
   Json& metadata = items.emplace_back(object_manifest(csi, snapshot))["metadata"];
-  // Only then does csi-controller drop the object if the backup still has one [C-NODE-5].
+  // If the backup already has an object, csi-controller drops this duplicate, but only if it has no
+  // finalizer [C-NODE-5].
   metadata.erase("finalizers");
   Json& annotations = metadata["annotations"];
   annotations[kSnapshotModeAnnotation] = kOnlineMode;
@@ -399,7 +401,7 @@ Status export_backups(const GlobalOptions& global, const RepositoryOptions& stor
     if (options.claims && namespaces.insert(name).second)
       items.push_back(
           {{"apiVersion", "v1"}, {"kind", "Namespace"}, {"metadata", {{"name", name}}}});
-    // A claim waits for the newest one.
+    // The newest backup comes first, because the restored claim waits for its objects.
     for (const auto& [path, backup] : std::views::reverse(claim.backups))
       add_backup_manifests(items, csi, claim.name, {.storage = location, .path = path}, backup,
                            options.objects_only);

@@ -144,7 +144,8 @@ Status await_moves(const RetireOptions& options, const std::vector<std::string>&
                       phase == MovePhase::kCopying && !left.empty()
                           ? fmt::format(" ({}, {} left)", text_at(status, "/progress"), left)
                           : "");
-      if (std::exchange(shown[name], line) != line) note(printable(line));
+      if (shown[name] != line) note(printable(line));
+      shown[name] = line;
       is_waiting = is_waiting || phase < MovePhase::kSynced;
       if (phase >= MovePhase::kCancelling && phase != MovePhase::kDone) failed.push_back(name);
     }

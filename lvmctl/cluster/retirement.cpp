@@ -13,7 +13,7 @@
 namespace lvmd::cli {
 namespace {
 
-// The limit of the CRD.
+// The CRD of VolumeMove permits this many entries in spec.claims.
 constexpr std::size_t kMostClaimsOfMove = 64;
 
 struct ClaimGroup {
@@ -123,15 +123,18 @@ class RetirementPlanner {
     plan_.leaves_claims = true;
   }
 
-  // Returns for each claim one claim of those that pods connect it with, or "" if no pod has it.
+  // Claims that share a pod, directly or through other claims, must move together. Maps each claim
+  // to the one claim that represents its group, or to "" if no pod uses it.
   [[nodiscard]] std::map<std::string, std::string> find_leaders() const {
     std::map<std::string, std::string> leaders;
     for (const auto& [claim, volume] : claims_) leaders[claim] = "";
     for (const Json& pod : cluster_.pods) {
       std::set<std::string> joined;
       for (const std::string& claim : claims_of(pod))
-        if (const auto found = leaders.find(claim); found != leaders.end())
-          joined.insert(found->second = found->second.empty() ? claim : found->second);
+        if (const auto found = leaders.find(claim); found != leaders.end()) {
+          if (found->second.empty()) found->second = claim;
+          joined.insert(found->second);
+        }
       if (joined.size() < 2) continue;
       for (auto& [claim, leader] : leaders)
         if (joined.contains(leader)) leader = *joined.begin();
@@ -139,7 +142,8 @@ class RetirementPlanner {
     return leaders;
   }
 
-  // A pod that does not run now may need all unused claims of its namespace.
+  // The unused claims of a namespace form one group, because a pod that does not run now may need
+  // all of them.
   std::vector<ClaimGroup> groups() {
     auto leaders = find_leaders();
     std::map<std::string, ClaimGroup> by_leader;
@@ -198,6 +202,14 @@ class RetirementPlanner {
     return {};
   }
 
+  // Returns true if a pod on `node` can use the claim after the running and the planned moves.
+  [[nodiscard]] bool will_be_usable_on(const std::string& claim, const Json& node) {
+    if (const auto move = moving_.find(claim); move != moving_.end())
+      return at(*move->second, "/spec/targetNode") == at(node, "/metadata/name");
+    if (claims_.contains(claim) || !by_claim_.contains(claim)) return true;
+    return matches_node_selector(at(*by_claim_[claim], "/spec/nodeAffinity/required"), node);
+  }
+
   // Assigns the pods to the node, even if it returns why they cannot run there.
   [[nodiscard]] std::string assign_pods(const ClaimGroup& group, const Json& node) {
     for (Json* const pod : group.pods) (*pod)["spec"]["nodeName"] = at(node, "/metadata/name");
@@ -206,14 +218,7 @@ class RetirementPlanner {
           !why.empty())
         return why;
       for (const std::string& claim : claims_of(*pod)) {
-        const auto move = moving_.find(claim);
-        const bool follows =
-            move != moving_.end()
-                ? at(*move->second, "/spec/targetNode") == at(node, "/metadata/name")
-                : claims_.contains(claim) || !by_claim_.contains(claim) ||
-                      matches_node_selector(at(*by_claim_[claim], "/spec/nodeAffinity/required"),
-                                            node);
-        if (!follows)
+        if (!will_be_usable_on(claim, node))
           return fmt::format("pod {} also needs the claim {}", text_at(*pod, "/metadata/name"),
                              claim);
       }
@@ -226,11 +231,11 @@ class RetirementPlanner {
     const std::vector<std::string>& permitted = options_.targets;
     std::vector<std::string> reasons;
     for (const auto& [name, node] : cluster_.nodes) {
-      if (name == options_.node ||
-          !at(node, "/metadata/labels")
-               .contains(fmt::format("topology.{}/node", cluster_.driver)) ||
-          (!permitted.empty() && std::ranges::count(permitted, name) == 0))
-        continue;
+      if (name == options_.node) continue;
+      const bool has_lvmd =
+          at(node, "/metadata/labels").contains(fmt::format("topology.{}/node", cluster_.driver));
+      const bool is_permitted = permitted.empty() || std::ranges::count(permitted, name) != 0;
+      if (!has_lvmd || !is_permitted) continue;
       Json annotations = at(node, "/metadata/annotations");
       std::string why = why_unavailable(node);
       if (why.empty()) why = reserve(group, annotations);
@@ -242,7 +247,8 @@ class RetirementPlanner {
     }
     if (group.move.target.empty() || group.move.claims.size() > kMostClaimsOfMove) {
       for (Json* const pod : group.pods) (*pod)["spec"]["nodeName"] = options_.node;
-      reasons.resize(std::min<std::size_t>(reasons.size(), 3));
+      constexpr std::size_t kMostShownReasons = 3;
+      reasons.resize(std::min(reasons.size(), kMostShownReasons));
       if (!group.move.target.empty()) reasons = {"one VolumeMove cannot take that many claims"};
       if (reasons.empty()) reasons = {"there is no other node with lvmd"};
       for (const std::string& claim : group.move.claims)

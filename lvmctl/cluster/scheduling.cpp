@@ -54,11 +54,14 @@ bool selects(const Json& owner, const Json& term, const Json& pod) {
   const Json& space = at(pod, "/metadata/namespace");
   const Json& spaces = at(term, "/namespaces");
   const Json& labels = at(pod, "/metadata/labels");
-  return term.contains("labelSelector") &&
-         (term.contains("namespaceSelector") ||
-          (spaces.empty() ? space == at(owner, "/metadata/namespace")
-                          : std::count(spaces.begin(), spaces.end(), space) != 0)) &&
-         has_labels(at(term, "/labelSelector/matchLabels"), labels) &&
+  if (!term.contains("labelSelector")) return false;
+  if (!term.contains("namespaceSelector")) {
+    const bool is_in_namespace = spaces.empty()
+                                     ? space == at(owner, "/metadata/namespace")
+                                     : std::count(spaces.begin(), spaces.end(), space) != 0;
+    if (!is_in_namespace) return false;
+  }
+  return has_labels(at(term, "/labelSelector/matchLabels"), labels) &&
          meets_all(at(term, "/labelSelector/matchExpressions"), labels);
 }
 
@@ -73,14 +76,15 @@ bool share_domain(const Json& term, const Json& one, const Json& other) {
   return a.contains(key) && b.contains(key) && a[key] == b[key];
 }
 
-// In thousandths, so that it also fits CPUs.
+// Amounts of resources are in thousandths, because a pod can request a fraction of a CPU.
+constexpr double kThousandthsPerUnit = 1000;
+
 double amount_of(const Json& resources, const std::string& name) {
   const std::string text = resources.contains(name) ? text_at(resources[name], "") : "0";
   const bool is_milli = text.ends_with('m');
-  return static_cast<double>(parse_quantity(text.substr(0, text.size() - (is_milli ? 1 : 0)))
-                                 .value_or(Quantity{})
-                                 .value) *
-         (is_milli ? 1 : 1000);
+  const std::string number = is_milli ? text.substr(0, text.size() - 1) : text;
+  const auto amount = static_cast<double>(parse_quantity(number).value_or(Quantity{}).value);
+  return is_milli ? amount : amount * kThousandthsPerUnit;
 }
 
 double request_of(const Json& pod, const std::string& name) {
@@ -93,9 +97,9 @@ double request_of(const Json& pod, const std::string& name) {
     if (text_at(container, "/restartPolicy") == "Always") running += amount;
     initial = std::max(initial, amount);
   }
-  return name == "pods"
-             ? 1000
-             : std::max({running, initial, amount_of(at(pod, "/spec/resources/requests"), name)});
+  // Each pod takes one unit of the node's resource "pods".
+  if (name == "pods") return kThousandthsPerUnit;
+  return std::max({running, initial, amount_of(at(pod, "/spec/resources/requests"), name)});
 }
 
 std::string lacking_resource(const Json& pod, const Json& node, const std::vector<Json>& pods) {

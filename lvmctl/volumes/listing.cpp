@@ -1,3 +1,4 @@
+// The output of `lvmctl list` and `lvmctl describe`, and the report after a change of a volume.
 #include <fmt/format.h>
 
 #include <algorithm>

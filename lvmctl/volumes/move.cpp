@@ -35,7 +35,8 @@ std::vector<Volume> copies_of(const v1::NodeStatus& node, const std::string& nam
   return copies;
 }
 
-// Without the source, nothing tells which copy is that of the last volume with the name.
+// Several volumes can have had this name in turn, and each can have left a copy. Without the
+// source, lvmctl cannot tell which copy is the right one.
 Status check_single(const std::vector<Volume>& copies, const std::string& name) {
   if (copies.size() == 1) return {};
   std::string list;
@@ -72,9 +73,9 @@ class LocalMove {
       const Status done = execute(plan);
       if (done || is_expanded()) continue;
       if (command != MoveCommand::kMove || !copy_) return done;
-      if (!is_first_attempt || !is_refusal(done.error()) || !observed_.source ||
-          observed_.source->retired())
-        return explain(done.error());
+      const bool may_cancel = observed_.source && !observed_.source->retired();
+      const bool undoes_move = is_first_attempt && is_refusal(done.error()) && may_cancel;
+      if (!undoes_move) return explain(done.error());
       refusal = done;
       command = MoveCommand::kCancel;
     }
@@ -105,7 +106,8 @@ class LocalMove {
     source_ = *source;
     observed_.is_foreign = !copy_ && id_ != move_id(status.uuid());
     // The read-only snapshots of a reverted volume have its UUID.
-    if (options_.cancels && (!copy_ || status.read_only()) && status.sealed_by().empty())
+    const bool has_own_copy = copy_ && !status.read_only();
+    if (options_.cancels && !has_own_copy && status.sealed_by().empty())
       return fail(Code::kFailedPrecondition, "volume {} is not being moved by lvmctl", name_);
     if (options_.cancels) return {};
     // A volume of this name in another volume group may still need its copy.
@@ -217,7 +219,8 @@ class LocalMove {
     return client_of(volume).rename(name, /*validate_only=*/true);
   }
 
-  // Does all that can be refused. The limits are also those of a copy that is accepted later.
+  // Checks both renames and gives the copy the IO limits of the source, so that lvmd refuses the
+  // move before the source is retired. A copy that is accepted later then has the limits too.
   Status prepare_switch() {
     RETURN_IF_ERROR(check_rename(*source_, old_name_));
     RETURN_IF_ERROR(check_rename(*copy_, name_));
@@ -273,7 +276,7 @@ class LocalMove {
   }
 
   Status wait_for_close() {
-    if (!std::exchange(has_asked_, true))
+    if (!has_asked_)
       note(without_rounds_.empty()
                ? fmt::format(
                      "waiting: the copy is in sync. Run `lvmctl unmount {}` to complete the move",
@@ -281,6 +284,7 @@ class LocalMove {
                : fmt::format("waiting: run `lvmctl unmount {}`. The copy takes place while the "
                              "volume is closed, because {}",
                              options_.volume, without_rounds_));
+    has_asked_ = true;
     std::this_thread::sleep_for(std::chrono::seconds{1});
     return {};
   }
@@ -299,7 +303,8 @@ class LocalMove {
   Status end(LocalStep step) {
     const std::string& volume = options_.volume;
     if (step == LocalStep::kRenameCopy) return rename_copy();
-    // Under the id as its name, a copy that stays would count as that of the next move too.
+    // A copy that stays needs a new name. The next move of this volume has the same id, and would
+    // take an LV with that name for its own copy.
     if (step == LocalStep::kCancelled && copy_ && observed_.copy->complete()) {
       const std::string name = new_uuid();
       RETURN_IF_ERROR(client_of(*copy_).rename(name));

@@ -75,7 +75,8 @@ LocalPlan plan_local_move(MoveCommand command, const LocalMoveObserved& observed
 
 v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, std::uint64_t size_bytes) {
   if (checkpoint.filled()) return checkpoint;
-  // The checks follow the data, at the positions from the size on.
+  // A round first copies the data and then checks it. Positions from `size_bytes` on belong to the
+  // check, so this restarts the check.
   checkpoint.set_position(std::min(checkpoint.position(), size_bytes));
   checkpoint.set_rounds(std::min(checkpoint.rounds(), 1U));
   return checkpoint;
@@ -84,6 +85,7 @@ v1::Checkpoint with_full_check(v1::Checkpoint checkpoint, std::uint64_t size_byt
 std::string move_id(std::string_view uuid) {
   const std::string text = fmt::format("move/{}/", uuid);
   std::string id = fmt::format("{:016x}{:016x}", fnv1a(text), fnv1a(text + text));
+  // The dashes give the id the form of a UUID: groups of 8, 4, 4, 4 and 12 digits.
   for (const std::size_t at : {8U, 13U, 18U, 23U}) id.insert(at, "-");
   return id;
 }
@@ -95,7 +97,8 @@ std::string old_name_of(const std::string& name, const std::string& uuid) {
   return fmt::format("{}-old-{}", name.substr(0, kLongestPrefix), uuid.substr(0, 4));
 }
 
-// `lvmctl remove` takes a volume whose name is a UUID for that of a claim.
+// `lvmctl remove` assumes that a volume with a UUID as its name belongs to a claim, so it needs
+// --force.
 std::string removal_of(const std::string& volume) {
   const bool needs_force = is_uuid(volume.substr(volume.rfind('/') + 1));
   return fmt::format("`lvmctl remove {}{}`", volume, needs_force ? " --force" : "");

@@ -16,7 +16,10 @@ namespace {
 
 using Stub = v1::VolumeService::Stub;
 
-std::string short_id(const v1::RemovedVolume& removed) { return removed.id().substr(0, 8); }
+std::string short_id(const v1::RemovedVolume& removed) {
+  constexpr std::size_t kShownIdCharacters = 8;
+  return removed.id().substr(0, kShownIdCharacters);
+}
 
 std::string time_of(std::int64_t seconds) {
   using google::protobuf::util::TimeUtil;
@@ -62,9 +65,9 @@ Status undelete(Daemon& daemon, const GlobalOptions& global, const RemovedVolume
                 const std::string& name) {
   const v1::VolumeStatus& volume = removed.status.volume();
   // A volume of TopoLVM may be a raw block volume without a tag that says so.
-  if (name != volume.name() &&
-      (volume.raw_block() || (is_uuid(volume.name()) && volume.fs_type().empty())))
-    RETURN_IF_ERROR(check_name_for_raw_block(name));
+  const bool may_be_raw_block =
+      volume.raw_block() || (is_uuid(volume.name()) && volume.fs_type().empty());
+  if (name != volume.name() && may_be_raw_block) RETURN_IF_ERROR(check_name_for_raw_block(name));
   v1::UndeleteVolumeRequest request;
   request.set_volume_group(removed.volume_group);
   request.set_id(removed.status.id());
@@ -90,10 +93,11 @@ Result<RemovedVolume> find_removed(const v1::NodeStatus& node, const std::string
   std::vector<std::string> choices;
   for (const RemovedVolume& each : all_removed(node)) {
     const v1::VolumeStatus& volume = each.status.volume();
-    if (name.empty() ||
-        (name != short_id(each.status) && name != each.status.id() && name != volume.name() &&
-         name != each.volume_group + "/" + volume.name() && name != volume.claim()))
-      continue;
+    const bool is_id = name == short_id(each.status) || name == each.status.id();
+    const bool is_former_name =
+        name == volume.name() || name == each.volume_group + "/" + volume.name();
+    const bool is_match = is_id || is_former_name || name == volume.claim();
+    if (name.empty() || !is_match) continue;
     found.push_back(each);
     choices.push_back(
         fmt::format("{} (removed {})", short_id(each.status), time_of(each.status.removed_at())));

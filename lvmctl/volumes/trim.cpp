@@ -75,9 +75,10 @@ Status trim(const GlobalOptions& global) {
   for (const v1::VolumeGroupStatus& group : node.volume_groups())
     for (const v1::VolumeStatus& volume : group.volumes()) {
       const std::vector<Mount> own = mounts_in(mounts, volume);
-      if (!volume.managed() || volume.thin_pool().empty() || volume.read_only() ||
-          volume.raw_block() || own.empty() || own.front().fs_type.empty())
-        continue;
+      const bool is_writable_thin = !volume.thin_pool().empty() && !volume.read_only();
+      const bool has_mounted_fs =
+          !volume.raw_block() && !own.empty() && !own.front().fs_type.empty();
+      if (!volume.managed() || !is_writable_thin || !has_mounted_fs) continue;
       const std::string path = group.name() + "/" + volume.name();
       if (const Status done = trim_volume(daemon, path); !done) {
         note(fmt::format("{}: {}", path, done.error().message));

@@ -99,7 +99,8 @@ bool is_ext4_in_fstab(const v1::VolumeStatus& volume) {
     if (::mnt_fs_match_fstype(fs, "ext3,ext4,auto") == 0) continue;
     const char* tag = nullptr;
     const char* value = nullptr;
-    // udev's links, because libblkid would search the volumes of tenants for an unknown tag.
+    // This resolves UUID= and LABEL= through udev's links, because libblkid would search the
+    // volumes of tenants for a tag that it does not know.
     const std::string path =
         ::mnt_fs_get_tag(fs, &tag, &value) != 0
             ? ::mnt_fs_get_source(fs)
@@ -136,14 +137,15 @@ Result<v1::NodeStatus> examined_status(Daemon& daemon) {
   for (const v1::VolumeGroupStatus& group : node.volume_groups())
     for (const v1::VolumeStatus& volume : group.volumes()) {
       const std::vector<Mount> own = mounts_in(mounts, volume);
-      // The test can wait for a disk that hangs.
+      // The probes below can block on a disk that hangs, so they skip unhealthy groups and volumes.
       if (!group.healthy() || own.empty() || own.front().fs_type.empty() ||
           volume.condition().state() == "unusable")
         continue;
       if (!own.front().is_forced_read_only && !fs_types::has_shut_down(own.front().target) &&
           fs_types::ext4::error_count(top_device(volume)).value_or(0) == 0)
         continue;
-      // The read-only socket does not have this call.
+      // GetUsage makes lvmd examine the file system and update the volume's condition. A failure is
+      // ignored, because the read-only socket does not have this call.
       has_asked |= daemon
                        .call<v1::MountService>(&v1::MountService::Stub::GetUsage,
                                                client::make_volume_request<v1::GetUsageRequest>(

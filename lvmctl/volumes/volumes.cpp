@@ -45,8 +45,10 @@ Result<proto::ResizeLVResponse> expand_after_backups(Daemon& daemon,
   for (std::string shown;;) {
     auto resized = daemon.call<proto::LVService>(&LvStub::ResizeLV, request);
     if (resized || resized.error().reason != reason::kBackupUnderWay) return resized;
-    if (std::exchange(shown, resized.error().message) != resized.error().message)
+    if (shown != resized.error().message) {
+      shown = resized.error().message;
       note("waiting: " + shown);
+    }
     std::this_thread::sleep_for(std::chrono::seconds{2});
   }
 }
@@ -266,7 +268,7 @@ Status revert_volume(const GlobalOptions& global, const RevertOptions& options) 
   const auto call = [&] {
     return daemon.call<v1::VolumeService>(&v1::VolumeService::Stub::RevertVolume, request);
   };
-  // After a crash of lvmd, the same request tells the outcome.
+  // lvmd never attempts a request twice, so after a crash, a repetition only reports the outcome.
   constexpr int kAttempts = 60;
   auto reverted = call();
   for (int attempt = 1; attempt < kAttempts && !reverted && is_interrupted(reverted.error());
@@ -299,11 +301,12 @@ Status remove_volume(const GlobalOptions& global, const RemoveOptions& options) 
                                        format_size(volume.status.size_bytes()))));
   Status removed = remove(daemon, volume.key());
   // Unlike root, lvmd's worker cannot see the open files of other processes.
-  if (!removed && removed.error().reason == reason::kVolumeInUse)
-    if (const std::string users =
-            query({private_program(kAdminProgram), "query-users", volume.path()}).value_or("");
-        !removed.error().message.contains(users))
-      removed.error().message += ", and it is " + users;
+  if (!removed && removed.error().reason == reason::kVolumeInUse) {
+    const auto users = query({private_program(kAdminProgram), "query-users", volume.path()});
+    if (users && !users->empty())
+      removed.error().message =
+          fmt::format("logical volume {} is in use: it is {}", volume.name(), *users);
+  }
   RETURN_IF_ERROR(removed);
   if (is_structured(global.format))
     print(serialize({{"name", volume.name()}}, global.format));

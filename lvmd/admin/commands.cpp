@@ -24,7 +24,8 @@ struct Groups {
   std::vector<GroupState> states;
   Status complete;
 
-  // Prefers the reason why a group could not be searched.
+  // Replaces NotFound with the error of a group that could not be read, because that group may have
+  // what the user has named.
   template <typename T>
   [[nodiscard]] Result<T> explain(Result<T> found) const {
     if (!found && found.error().code == Code::kNotFound) RETURN_IF_ERROR(complete);
@@ -63,7 +64,8 @@ class Commands {
       return is_lost(lv) || command == cli::AdminCommand::kChooseDisk;
     };
     if (!options.new_disk.empty()) job.query.disks = {options.new_disk};
-    // Once the disk has left its array, udev may not know that it has a superblock.
+    // The query names the disk, because udev may not report its superblock after it has left the
+    // array.
     if (disk.member)
       for (const auto& member :
            groups.at(disk.volume_group).find_array(disk.member->array)->members)

@@ -1,3 +1,5 @@
+// `lvmctl setup` checks the host, runs the plans for the storage and for the service, and waits
+// until lvmd is healthy.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -49,8 +51,8 @@ Status check_host(const std::string& socket_path, const Settings& settings,
   return {};
 }
 
-// A file without a name shows the limit of the file system, and leaves nothing behind. Not every
-// file system has such files.
+// Tests whether the file system accepts a file of this size, with an O_TMPFILE file that leaves
+// nothing behind. The check passes if the file system does not support O_TMPFILE.
 Status check_file_size(const std::string& option) {
   ASSIGN_OR_RETURN(const auto size, cli::parse_size("--loop", option));
   const char* const directory = cli::exists(kStateDirectory) ? kStateDirectory : "/var/lib";
@@ -146,8 +148,11 @@ Status setup(const cli::GlobalOptions& global, const cli::PlanOptions& plan,
             state.path_of(pool)));
   }
   query.disks = request.options.disks;
-  for (const std::string& disk : query.disks)
-    std::erase(request.array_ids[disk] = cli::new_uuid(), '-');
+  for (const std::string& disk : query.disks) {
+    std::string array_id = cli::new_uuid();
+    std::erase(array_id, '-');
+    request.array_ids[disk] = array_id;
+  }
   const auto planner = [&](const GroupState& state) -> Result<Steps> {
     ASSIGN_OR_RETURN(auto storage, plan_storage(state, request));
     std::ranges::move(plan_service(service, settings, storage), std::back_inserter(storage.steps));

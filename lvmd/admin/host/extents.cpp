@@ -27,7 +27,8 @@
 namespace lvmd::admin {
 namespace {
 
-// A power cut, or a pool that must grow, costs the progress of one move.
+// A pvmove starts again after a power cut, or after lvmd has aborted it to extend a pool. This size
+// limits the work that is lost then.
 constexpr std::uint64_t kBytesPerMove = 4 * model::kGiB;
 // Gives lvmd the time to extend the pool for which it has aborted a move.
 constexpr std::chrono::seconds kMoveRetry{10};
@@ -137,7 +138,8 @@ class Evacuation {
                 disk, fmt::join(names, ", "), fmt::join(remedies, ". "));
   }
 
-  // An erasure frees extents, and may have ended just after the segments were read.
+  // An erasure frees extents, and may have ended just after the segments were read. So the lack of
+  // space is final only if the previous call has also found no erasure under way.
   Result<bool> no_space(const model::VolumeGroup& group, const std::string& lv) {
     const bool is_erasing = model::pending_erasure_size(group).value != 0;
     const bool is_final = lacked_space_;
@@ -158,8 +160,8 @@ class Evacuation {
   bool lacked_space_ = false;
 };
 
-// This fails while md or device-mapper uses the disk, and keeps its name from passing to another
-// one.
+// Fails while md or device-mapper uses the disk. While the descriptor is open, the kernel does not
+// give the name of the disk to another one.
 Result<UniqueFd> open_exclusively(const std::string& node) {
   UniqueFd fd{::open(node.c_str(), O_WRONLY | O_EXCL | O_CLOEXEC)};
   if (!fd) return fail_errno(errno, node);
@@ -173,10 +175,9 @@ Status erase_range(const UniqueFd& fd, const std::string& node, model::Erase met
        done += kBytesPerErasure) {
     if (length > kBytesPerErasure) progress.update("erasing", done, length);
     std::array<std::uint64_t, 2> range{start + done, std::min(kBytesPerErasure, length - done)};
-    if (::ioctl(fd.get(), method == model::Erase::kZero ? BLKZEROOUT : BLKDISCARD, range.data()) ==
-        0)
-      continue;
-    if (errno != EOPNOTSUPP || method == model::Erase::kZero) return fail_errno(errno, node);
+    const bool writes_zeroes = method == model::Erase::kZero;
+    if (::ioctl(fd.get(), writes_zeroes ? BLKZEROOUT : BLKDISCARD, range.data()) == 0) continue;
+    if (errno != EOPNOTSUPP || writes_zeroes) return fail_errno(errno, node);
     cli::note(fmt::format("warning: {} does not support discards, so it keeps its data", node));
     break;
   }
@@ -208,6 +209,7 @@ Status erase_extents(const GroupState& state, const model::PhysicalVolume& pv) {
 // The superblock goes last, so that a repeated command still recognizes the disk.
 Status erase_former_member(const GroupState& state, const model::Array& array,
                            const std::string& id, const std::string& node) {
+  // In bytes. md's superblock has 4 KiB, and starts at 0 (version 1.1) or at 4 KiB (version 1.2).
   constexpr std::uint64_t kSuperblockEnd = 8192;
   ASSIGN_OR_RETURN(auto fd, open_exclusively(node));
   ASSIGN_OR_RETURN(const auto superblock, state::read_superblock(node, array.metadata));
@@ -244,12 +246,14 @@ Status move_extents(const Query& query, const action::MoveExtents& move) {
     if (moved && !*moved) return {};
     attempts = moved ? 0 : attempts + 1;
     if (moved) continue;
-    // An erasure can take hours.
+    // An erasure can take hours, so the wait for it does not use up the attempts.
     if (moved.error().reason == reason::kErasureUnderWay) attempts = std::min(attempts, 2);
     if (moved.error().code != Code::kAborted || attempts == kMostMoveAttempts)
       return std::unexpected(moved.error());
-    if (attempts > 1 && std::exchange(noted, moved.error().message) != moved.error().message)
+    if (attempts > 1 && noted != moved.error().message) {
+      noted = moved.error().message;
       cli::note("trying again: " + noted);
+    }
     std::this_thread::sleep_for(kMoveRetry);
   }
 }
@@ -258,9 +262,12 @@ Status request_erasure(const GroupState& state, const action::RequestErasure& re
   if (state.erasure() == model::Erase::kNone) return {};
   const std::filesystem::path directory = erasures_directory(kStateDirectory, state.name);
   std::string text = read_text(directory / kReleasedExtents);
-  for (const Segment& each : state.segments)
-    if (request.of_others ? each.pv != request.pv && !each.lv.empty() : each.pv == request.pv)
+  for (const Segment& each : state.segments) {
+    const bool is_on_pv = each.pv == request.pv;
+    const bool is_used_elsewhere = !is_on_pv && !each.lv.empty();
+    if (request.of_others ? is_used_elsewhere : is_on_pv)
       text += fmt::format("{} {} {}\n", each.pv, each.first, each.first + each.count);
+  }
   std::error_code ignored;
   std::filesystem::create_directories(directory, ignored);
   return write_durably({.path = directory / kReleasedExtents, .temporary = directory / "lvmctl"},

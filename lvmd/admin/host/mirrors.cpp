@@ -39,7 +39,8 @@ bool has_all_copies(const model::Array& array) {
 
 // Returns the array when md has nothing left to do, or an error unless it is complete then.
 Result<model::Array> wait_until_idle(const model::Array& before, const std::string& activity) {
-  // md begins a copy a moment after the command, and also pauses between two attempts.
+  // The number of polls for which an incomplete array may be idle. md begins a copy a moment after
+  // the command, and also pauses between two attempts.
   constexpr int kPatience = 20;
   // After the boot, md copies nothing until the first write.
   if (first_line(attribute_of(before, "array_state")) == "read-auto")
@@ -87,14 +88,18 @@ Result<LegComparison> wait_for_legs(const GroupState& state, const std::string& 
         const auto rows,
         lvm_report(state, {"lvs", "--all", "--select=lv_name=" + name, state.name},
                    "lv_size,sync_percent,raid_sync_action,lv_health_status,raid_mismatch_count"));
-    if (rows.empty() || rows[0][2].empty()) return LegComparison{};
+    if (rows.empty()) return LegComparison{};
     const ReportRow& row = rows[0];
-    if (row[3] == "partial" || row[3].starts_with("refresh"))
+    const std::string& sync_action = row[2];
+    if (sync_action.empty()) return LegComparison{};
+    const std::string& health = row[3];
+    if (health == "partial" || health.starts_with("refresh"))
       return fail(Code::kFailedPrecondition, "a leg of {} has failed: see `lvmctl status`",
                   state.path_of(name));
     const std::uint64_t size = number_of(row[0]);
     const double share = parse_number<double>(row[1]).value_or(0) / 100;
-    if (row[2] == "idle" && share >= 1) return LegComparison{size, number_of(row[4])};
+    const std::string& mismatch_count = row[4];
+    if (sync_action == "idle" && share >= 1) return LegComparison{size, number_of(mismatch_count)};
     progress.update(activity, static_cast<std::uint64_t>(share * static_cast<double>(size)), size);
   }
 }
@@ -115,7 +120,7 @@ Result<std::uint64_t> compare_legs(const GroupState& state, const std::string& n
   }
 }
 
-// Removes the other tags with the prefix.
+// Gives the volume group one tag for each value, and removes its other tags with this prefix.
 Status set_group_tags(const GroupState& state, std::string_view prefix,
                       const std::set<std::string>& values) {
   std::vector<std::string> changes;

@@ -174,7 +174,8 @@ class StateReader {
     if (std::ranges::any_of(*pvs_, [this](const auto& pv) { return pv.second == state_.name; }))
       return std::unexpected(access.error());
     RETURN_IF_ERROR(discovery_.check_not_hidden(host_));
-    // LVM creates the file for the first PV of a host, because it would hide any other one.
+    // LVM creates the devices file only with the first PV of a host, because the new file would
+    // hide all existing PVs.
     if (pvs_->empty() && setting("use_devicesfile") == "1" && !setting("devicesfile").empty())
       state_.needs_devices_file = true;
     if (auto last = state::read_backup(setting("backup_dir"), state_.name)) {
@@ -270,7 +271,7 @@ class StateReader {
       // While md holds on to a disk that has left the host, that disk returns with another name.
       const bool has_returned =
           member->state == model::ArrayMember::State::kFailed && member->is_detached();
-      // Otherwise, this is a copy of the member, which has the same id.
+      // If another disk is in the array under this id, the device is only a clone of that disk.
       if (member->is_in_array() && !is_this(*member) && !has_returned) continue;
       member->id = id;
       member->serial = names.serial;
@@ -307,15 +308,18 @@ class StateReader {
             state_, {"pvs", "--segments"},
             "pv_uuid,pvseg_start,pvseg_size,lv_name,pe_start,dev_size,pv_size,pv_mda_count"));
     for (const ReportRow& row : rows) {
-      if (state_.find_pv(row[0]) == nullptr) continue;
+      const std::string& pv_id = row[0];
+      if (state_.find_pv(pv_id) == nullptr) continue;
       state_.segments.push_back(
-          {.pv = row[0], .first = number_of(row[1]), .count = number_of(row[2]), .lv = row[3]});
+          {.pv = pv_id, .first = number_of(row[1]), .count = number_of(row[2]), .lv = row[3]});
       const model::Bytes start{number_of(row[4])};
+      const model::Bytes disk_size{number_of(row[5])};
+      const std::uint64_t pv_bytes = number_of(row[6]);
+      const std::uint64_t metadata_areas = std::max<std::uint64_t>(number_of(row[7]), 1);
       // A second metadata area is at the end of the disk.
-      const model::Bytes used{number_of(row[6]) +
-                              (start.value * std::max<std::uint64_t>(number_of(row[7]), 1))};
-      const model::Bytes unused = minus_floor_zero({number_of(row[5])}, used);
-      state_.geometry[row[0]] = {
+      const model::Bytes used{pv_bytes + (start.value * metadata_areas)};
+      const model::Bytes unused = minus_floor_zero(disk_size, used);
+      state_.geometry[pv_id] = {
           .start = start, .unused = unused < state_.group.extent_size ? model::Bytes{} : unused};
     }
     return {};
@@ -324,7 +328,8 @@ class StateReader {
   void read_users() {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds{5};
     for (const model::LogicalVolume& lv : state_.group.logical_volumes) {
-      // A published raw block volume need not be open, and its number would pass to another volume.
+      // The open count is not enough. A published raw block volume can be closed, and its pod would
+      // reach another volume if that one got the same device number.
       if (!lv.device || !lv.is_visible() || lv.role == model::LvRole::kThinPool ||
           !query_.with_users(lv))
         continue;

@@ -38,8 +38,8 @@ struct Query {
 // The file that exists while a former member of an array is erased.
 [[nodiscard]] std::filesystem::path erasure_marker(const std::string& member_id);
 
-// The file that exists once `disk choose` has passed a member over. A complete copy gives the disk
-// another id.
+// The file that exists after `disk choose` has chosen another member instead of this one. It no
+// longer applies after md has copied the whole array to the disk, which then has a new id.
 [[nodiscard]] std::filesystem::path divergence_marker(const std::string& member_id);
 
 // Names the mounts and the processes that use an LV or its dm-crypt mapping. Empty if there are

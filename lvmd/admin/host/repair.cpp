@@ -38,10 +38,11 @@ class PoolRepair {
     if (examination_.has_all_mappings() && !is_emptied) {
       const Status activated = run(state_, activation(true, path_));
       if (activated) return {};
-      // Only damage justifies a repair.
-      if (with_metadata(
-              [](const std::string& device) { return run({{"thin_check", "-q", device}}); }))
-        return activated;
+      // If thin_check finds no damage, the activation has failed for a reason that no repair
+      // removes.
+      const Status checked = with_metadata(
+          [](const std::string& device) { return run({{"thin_check", "-q", device}}); });
+      if (checked) return activated;
     }
     ASSIGN_OR_RETURN(const auto mark, plan_metadata_repair(state_, request_, examination_));
     if (mark) RETURN_IF_ERROR(run(state_, *mark));
@@ -61,21 +62,26 @@ class PoolRepair {
         lvm_report(state_, {"lvs", "--all", state_.name},
                    "lv_name,pool_lv,thin_id,transaction_id,chunk_size,lv_size,lv_dm_path"));
     for (const ReportRow& row : rows) {
-      if (row[0] == request_.name) {
+      const std::string& lv_name = row[0];
+      const std::string& pool_name = row[1];
+      if (lv_name == request_.name) {
+        const std::uint64_t chunk_bytes = number_of(row[4]);
+        const std::uint64_t pool_bytes = number_of(row[5]);
         facts_.transaction_id = number_of(row[3]);
-        facts_.chunk_sectors = number_of(row[4]) / model::kSectorSize;
-        facts_.chunks = number_of(row[5]) / std::max<std::uint64_t>(number_of(row[4]), 1);
-      } else if (row[0] == request_.name + "_tmeta") {
+        facts_.chunk_sectors = chunk_bytes / model::kSectorSize;
+        facts_.chunks = pool_bytes / std::max<std::uint64_t>(chunk_bytes, 1);
+      } else if (lv_name == request_.name + "_tmeta") {
         metadata_device_ = row[6];
-      } else if (row[1] == request_.name) {
-        facts_.thin_ids.insert(number_of(row[2]));
-        examination_.volumes[number_of(row[2])] = row[0];
+      } else if (pool_name == request_.name) {
+        const std::uint64_t thin_id = number_of(row[2]);
+        facts_.thin_ids.insert(thin_id);
+        examination_.volumes[thin_id] = lv_name;
       }
     }
     return {};
   }
 
-  // LVM activates a part of a pool only read-only.
+  // Calls `use` with the pool's metadata device. LVM activates that device read-only.
   Status with_metadata(const std::function<Status(const std::string&)>& use) const {
     RETURN_IF_ERROR(run(state_, activation(true, path_ + "_tmeta")));
     const Status used = use(metadata_device_);
@@ -106,7 +112,7 @@ class PoolRepair {
                     examination_.damaged ? "last" : "old", fmt::join(numbers, ","))};
     Status repaired = run(state_, convert);
     if (repaired) return {};
-    // Only now, because a newer thin_repair needs no more space.
+    // The spare LV grows only after a failure, because a newer thin_repair needs no extra space.
     ASSIGN_OR_RETURN(const bool has_grown, extend_spare());
     if (has_grown) repaired = run(state_, convert);
     if (repaired) return {};
@@ -175,16 +181,20 @@ Status run_thin_repair(std::span<const std::string> arguments) {
   const std::string& output = arguments[5];
   const UniqueFd damaged{::open(input.c_str(), O_RDONLY | O_CLOEXEC)};
   if (!damaged) return fail_errno(errno, input);
-  // The tools open the device exclusively, and write past its cache.
+  // The output is opened anew for each use, because thin_repair and thin_restore open the device
+  // exclusively, and their writes bypass its page cache.
   const auto open_output = [&output](int mode) {
     return UniqueFd{::open(output.c_str(), mode | O_CLOEXEC)};
   };
   const bool takes_last = arguments[0] == "last";
   // A newer thin_repair keeps the trees of snapshots shared, which needs less space. But it guesses
-  // what it cannot read, so its result counts only if it is the same.
-  const bool is_repaired =
-      takes_last && !facts.thin_ids.empty() && run({{"thin_repair", "-i", input, "-o", output}}) &&
-      metadata::has_same_mappings(damaged.get(), open_output(O_RDONLY).get(), facts);
+  // what it cannot read, so its result counts only if it has the mappings of the last commit.
+  bool is_repaired = false;
+  if (takes_last && !facts.thin_ids.empty()) {
+    const Status rewritten = run({{"thin_repair", "-i", input, "-o", output}});
+    is_repaired =
+        rewritten && metadata::has_same_mappings(damaged.get(), open_output(O_RDONLY).get(), facts);
+  }
   if (!is_repaired)
     RETURN_IF_ERROR(restore_mappings(
         damaged, output, facts,

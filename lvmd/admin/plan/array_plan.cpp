@@ -130,10 +130,13 @@ Status check_dispensable(const Member& old, bool force) {
               array.device, old.known->label(), old.known->name());
 }
 
-// A stale disk returns only its own PV to an old state. The other PVs have the current metadata, so
-// extents and chunks may have passed to other volumes since, or have been freed. And what a pool
-// then takes for free may have data of the current state, so there is no way back. The first action
-// of `step` must record the choice.
+// Extends `step`, which switches the array to a stale disk, so that it marks the array's volumes as
+// damaged and has lvmd erase the array's free extents. The first action of `step` must record the
+// choice of the disk.
+//
+// Only the PVs on this array return to an old state. The other PVs keep the current metadata, in
+// which extents and chunks may be free or belong to other volumes. The switch cannot be undone,
+// because a pool can then overwrite chunks that the current state uses.
 Status distrust_volumes(const GroupState& state, const Array& array, bool force, Step& step) {
   const auto& pvs = state.group.physical_volumes;
   const auto is_on_array = [&](std::size_t index) {
@@ -149,7 +152,8 @@ Status distrust_volumes(const GroupState& state, const Array& array, bool force,
                 "damages volumes for good, also if the current disk of array {} returns. Attach "
                 "and choose that disk, or pass --force if it is lost",
                 state.name, array.device);
-  // Before the record, lvmd could erase the wrong side.
+  // The erasures follow the action that records the choice. Otherwise lvmd could erase extents on
+  // the disk that was not chosen.
   step.actions.insert(step.actions.begin() + 1, erasures.begin(), erasures.end());
   std::vector<std::string> paths;
   for (const model::LogicalVolume& lv : state.group.logical_volumes)
@@ -219,20 +223,21 @@ Result<Steps> plan_member_removal(const GroupState& state, const MemberId& id,
   } else if (old.is_in_array() || old.former != nullptr) {
     RETURN_IF_ERROR(check_dispensable(old, options.force));
   }
-  if (steps.empty() && old.former != nullptr && !options.force && !lost_sectors(*old.array).empty())
+  const bool erases_at_once = steps.empty() && old.former != nullptr;
+  if (erases_at_once && !options.force && !lost_sectors(*old.array).empty())
     return fail(Code::kFailedPrecondition,
                 "array {0} has lost sectors that {1} may still have, so that disk is not erased. "
                 "When you no longer need it, run `lvmctl disk remove --force {1}`",
                 old.array->device, old.former->node);
-  const bool is_readable =
-      old.former != nullptr || (old.is_in_array() && !old.is(MemberState::kFailed) &&
-                                old.known->responds && !old.known->id.empty());
+  const bool is_working = old.is_in_array() && !old.is(MemberState::kFailed) && old.known->responds;
+  const bool is_readable = old.former != nullptr || (is_working && !old.known->id.empty());
   if (old.is_in_array()) {
     std::string remark = is_readable ? "" : ". It cannot be read, so its data is not erased";
     if (!replaces && old.other_copies() < old.array->slots)
       remark += ". The data will have NO MIRROR";
-    // In a replacement, only md decides that the old disk is no longer needed.
-    steps.push_back(detach_step(old, id, !replaces && !old.is(MemberState::kFailed), remark));
+    // In a replacement, md marks the old disk as failed when the new one has a complete copy.
+    const bool marks_as_failed = !replaces && !old.is(MemberState::kFailed);
+    steps.push_back(detach_step(old, id, marks_as_failed, remark));
   }
   if (!is_readable) return steps;
   const std::string& node = old.former != nullptr ? old.former->node : old.known->paths.front();
@@ -253,7 +258,8 @@ Result<Steps> plan_member_return(const GroupState& state, const MemberId& id) {
   RETURN_IF_ERROR(model::check_current(state.group));
   ASSIGN_OR_RETURN(const auto member, find_member(state, id));
   const Array& array = *member.array;
-  // A complete copy has given the disk a new id.
+  // A disk gets a new id when md copies the whole array to it. So if the array lacks no disk, an
+  // earlier step may already have added this one.
   if (member.former == nullptr && !array.lacks_disk())
     return array.count(MemberState::kInSync) < array.slots ? Steps{wait_step({array.id})} : Steps{};
   if (member.former == nullptr)
@@ -268,7 +274,8 @@ Result<Steps> plan_member_return(const GroupState& state, const MemberId& id) {
                 node, node);
   Steps steps;
   if (member.is_in_array()) steps.push_back(detach_step(member, id, /*fails=*/false, ""));
-  // The bitmap has only the writes that the disk has missed, and not those that it has in addition.
+  // md's bitmap lists only the writes that the disk has missed. A disk that has changed in any
+  // other way needs a complete copy.
   if (member.former->may_have_own_writes || member.former->is_being_erased) {
     steps.push_back(add_member_step(array, node, node));
     steps.back().description += ". What was written only to that disk is LOST";
@@ -296,8 +303,9 @@ Result<Steps> plan_choice(const GroupState& state, const MemberId& id, bool forc
     RETURN_IF_ERROR(distrust_volumes(state, array, force, step));
     return Steps{step};
   }
-  if (member.former == nullptr || !member.former->has_copy || member.former->is_being_erased ||
-      member.is_in_array() || !array.is_mirror)
+  const bool has_usable_copy =
+      member.former != nullptr && member.former->has_copy && !member.former->is_being_erased;
+  if (!has_usable_copy || member.is_in_array() || !array.is_mirror)
     return fail(
         Code::kFailedPrecondition,
         "the disk is not attached, or has no complete copy of array {}: see `lvmctl disk list`",

@@ -21,7 +21,8 @@ namespace {
 using model::LogicalVolume;
 using model::PhysicalVolume;
 
-// Another disk may have the former name of a missing one, and either that of a removed one.
+// A name can match several disks, because a disk can get the path that a missing or removed disk
+// once had. find_disk() prefers the matches in the order of these values.
 enum class Presence : std::uint8_t { kAttached, kMissing, kRemoved };
 
 class DiskSearch {
@@ -222,15 +223,26 @@ class PvRemoval {
         lv.role == model::LvRole::kThinPool && !is_lost(lv) && condition.is_unusable();
     if (condition.reason == model::kDiskReconnected || is_broken_pool)
       return fail(Code::kFailedPrecondition, "{} is unusable: {}", lv.name, condition.message);
-    // An interrupted replacement of a leg leaves its parts behind.
+    // An interrupted replacement of a RAID leg leaves the parts of the leg as visible LVs.
     const bool is_ours =
         model::is_managed(lv) || leg_of(lv.name) || state_.pools().contains(lv.name);
-    if (is_lost(lv) && (!is_ours || lv.segment_type.contains("cache")) && !options_.force)
+    const bool needs_force = is_lost(lv) && (!is_ours || lv.segment_type.contains("cache"));
+    if (needs_force && !options_.force)
       return fail(Code::kFailedPrecondition,
                   "{} is on the missing disk, but {}: pass --force to remove it too",
                   state_.path_of(lv.name),
                   is_ours ? "`lvconvert --uncache` may save it" : "lvmd did not create it");
     return {};
+  }
+
+  // Returns true if the user must deal with `pv` before `old` can leave the group.
+  [[nodiscard]] bool is_obstacle(const PhysicalVolume& pv, const PhysicalVolume& old) const {
+    const bool is_old = pv.id == old.id;
+    if (!pv.missing) return is_old && pv.has_failed_leg;
+    // LVM calls the PV missing, but a disk that is attached may still have the data.
+    const bool may_help =
+        !pv.paths.empty() && (!is_old || pv.hidden || !lost_volumes(state_).empty());
+    return may_help || !old.missing;
   }
 
   [[nodiscard]] Status check_group(const PhysicalVolume& old) const {
@@ -239,12 +251,7 @@ class PvRemoval {
           Code::kInvalidArgument,
           "OLD and NEW are the same disk: name a missing one by its id from `lvmctl disk list`");
     for (const PhysicalVolume& pv : state_.group.physical_volumes) {
-      // A disk that is attached may still have the data.
-      const bool may_help =
-          !pv.paths.empty() && (pv.id != old.id || pv.hidden || !lost_volumes(state_).empty());
-      const bool is_obstacle =
-          pv.missing ? may_help || !old.missing : pv.id == old.id && pv.has_failed_leg;
-      if (is_obstacle)
+      if (is_obstacle(pv, old))
         return fail(Code::kFailedPrecondition, "another step must come first, because {}",
                     condition_of(state_.group, pv).message);
     }
@@ -265,7 +272,7 @@ class PvRemoval {
     for (const PhysicalVolume& pv : plan_.group.physical_volumes)
       if (state_.find_pv(pv.id) == nullptr)
         segments.push_back({.pv = pv.id, .first = 0, .count = pv.size.value});
-    // The copy of an interrupted move will be free.
+    // The plan first ends an interrupted pvmove, so the extents of its copy count as free.
     for (Segment& each : segments)
       if (const LogicalVolume* const lv = state_.owner_of(each.lv);
           each.pv != old.id && lv != nullptr && lv->is_pvmove())
@@ -287,8 +294,8 @@ class PvRemoval {
     return ids;
   }
 
-  // Like place(), but counts on erasures. If their space does not suffice, it plans the release of
-  // the oldest kept volumes [P-KEEP-4].
+  // Like place(), but also uses the space that pending erasures will free. If that does not
+  // suffice, it plans the release of the oldest kept volumes [P-KEEP-4].
   [[nodiscard]] Result<std::set<std::string>> find_targets(const PhysicalVolume& old,
                                                            const std::string& preferred) {
     std::vector<Segment> segments = state_.segments;

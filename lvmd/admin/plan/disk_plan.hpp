@@ -59,7 +59,7 @@ struct DiskId {
 // Also enlarges the mirror below the PV. `state` must have the geometry.
 [[nodiscard]] Result<Steps> plan_resize(const GroupState& state, const std::string& pv_id);
 
-// Returns the space that all members of a mirror have beyond it.
+// Returns the size by which a complete mirror could grow on its present disks, or 0.
 [[nodiscard]] model::Bytes unused_space(const model::Array& array);
 
 }  // namespace lvmd::admin

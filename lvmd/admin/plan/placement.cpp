@@ -43,8 +43,10 @@ std::vector<Segment> Placement::take(const std::string& lv, std::uint64_t count)
 
 std::vector<Segment> segments_to_move(std::vector<Segment> segments, const std::string& pv) {
   std::erase_if(segments, [&pv](const Segment& each) { return each.pv != pv || each.lv.empty(); });
-  // Legs have the fewest places to go. The name sorts a superblock after its image: if the disk
-  // dies in between, LVM rebuilds a leg only on disks that have no complete part of it.
+  // RAID legs move first, because they need separate disks and so have the fewest destinations. The
+  // order of the names moves an image (_rimage_) before its superblock (_rmeta_). That matters if
+  // the disk dies in between, because LVM rebuilds a leg only on disks that have no complete part
+  // of that leg.
   std::ranges::stable_sort(segments, {}, [](const Segment& each) {
     return std::tuple{!leg_of(each.lv), std::string_view{each.lv}};
   });

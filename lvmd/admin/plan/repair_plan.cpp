@@ -20,7 +20,7 @@ constexpr const char* kTemporaryPool = "lvmctl-repair-spare";
 // thin_restore fills its leaves only by half, which takes 33 bytes for a mapping. The rest is for
 // the counts of references, and for the kernel's next writes.
 constexpr std::uint64_t kBytesPerRestoredMapping = 64;
-// LVM's limit.
+// The largest metadata LV that LVM creates for a thin pool.
 constexpr model::Bytes kLargestMetadata{16192 * kMiB};
 
 model::Bytes metadata_size(const GroupState& state, const std::string& pool) {
@@ -49,8 +49,9 @@ Result<Steps> plan_pool_repair(const GroupState& state, const model::LogicalVolu
   const model::Condition condition = condition_of(state.group, pool);
   const auto health =
       pool.pool_condition ? std::optional{pool.pool_condition->health()} : std::nullopt;
-  if (is_lost(pool) ||
-      (health == kTransactionMismatch && condition.reason != model::kThinPoolDamaged))
+  const bool has_only_mismatch =
+      health == kTransactionMismatch && condition.reason != model::kThinPoolDamaged;
+  if (is_lost(pool) || has_only_mismatch)
     return fail(Code::kFailedPrecondition, "{}", condition.message);
   std::vector<const model::LogicalVolume*> volumes;
   bool has_inactive = false;
@@ -138,8 +139,10 @@ Result<Step> plan_snapshot(const GroupState& state, const model::LogicalVolume& 
       "remove --force {0}`",
       name);
   if (lv.pool.empty()) {
-    // A repair rewrites only metadata.
-    const std::uint64_t bytes = std::max(lv.size.value / 32, std::min(lv.size.value, model::kGiB));
+    // A repair rewrites only the metadata of the file system, so a small snapshot is enough.
+    constexpr std::uint64_t kVolumeToSnapshotRatio = 32;
+    const std::uint64_t bytes =
+        std::max(lv.size.value / kVolumeToSnapshotRatio, std::min(lv.size.value, model::kGiB));
     if (2 * bytes > state.group.free().value)
       return fail(Code::kResourceExhausted, "the volume group lacks {} for a snapshot",
                   cli::format_size((2 * bytes) - state.group.free().value));
@@ -193,8 +196,8 @@ Result<RepairTarget> find_repair_target(std::span<const GroupState> states, std:
 }
 
 action::Lvm activation(bool is_active, const std::string& operand) {
-  // The plan has checked that at most a leg is missing. With its second option, thin_check also
-  // frees leaked chunks and clears the kernel's flag.
+  // Partial activation is safe, because the plan has checked that at most a RAID leg is missing.
+  // With --clear-needs-check-flag, thin_check also frees leaked chunks.
   return {{"lvchange", "--yes", is_active ? "--activate=y" : "--activate=n",
            "--activationmode=partial", operand},
           R"(global{thin_check_options=["-q","--clear-needs-check-flag"]})"};
@@ -253,7 +256,8 @@ Result<std::vector<action::Lvm>> plan_larger_spare(const GroupState& state, cons
   const model::Bytes size = std::min(model::Bytes{extents * extent}, kLargestMetadata);
   if (size <= metadata_size(state, pool)) return std::vector<action::Lvm>{};
   RETURN_IF_ERROR(check_room_for_metadata(state, model::Bytes{(2 * size.value) + extent}));
-  // LVM extends its spare only for a pool that has so much metadata, and never shrinks it.
+  // LVM extends its spare LV only for a pool with that much metadata, and never shrinks it. So
+  // these commands create such a pool and remove it again.
   return std::vector{action::Lvm{{"lvcreate", "--yes", "--type=thin-pool", "--activate=n",
                                   "--extents=1", fmt::format("--poolmetadatasize={}b", size.value),
                                   "--poolmetadataspare=y", "--name", kTemporaryPool, state.name}},

@@ -13,6 +13,7 @@
 namespace lvmd::admin {
 namespace {
 
+// The overprovision-ratio of the thin class that setup writes to lvmd.yaml.
 constexpr double kOverprovision = 5;
 
 // The characters are those of lvm(8).
@@ -38,11 +39,13 @@ std::string csi_yaml(const config::CsiSettings& csi) {
   return text;
 }
 
-// The space that stays free for the expansion and repair of the pool: 5 % of the group, up to
-// TopoLVM's default. A group that the host has nearly filled cannot spare that much.
+// Returns the space that stays free for the expansion and repair of the pool: 5 % of the group, up
+// to TopoLVM's default. If the host has nearly filled the group, it is an eighth of the free space.
 std::uint64_t spare_gib_of(const StoragePlan& storage) {
-  return std::min({storage.group.size().value / 20, storage.free.value / 8, 10 * model::kGiB}) /
-         model::kGiB;
+  constexpr std::uint64_t kTopolvmSpareBytes = 10 * model::kGiB;
+  const std::uint64_t share_of_group = storage.group.size().value / 20;
+  const std::uint64_t share_of_free = storage.free.value / 8;
+  return std::min({share_of_group, share_of_free, kTopolvmSpareBytes}) / model::kGiB;
 }
 
 std::string describe_classes(const Settings& settings, const StoragePlan& storage) {
@@ -112,8 +115,11 @@ Result<Settings> new_settings(const cli::SetupOptions& options, const cli::Kubel
   settings.csi = config::CsiSettings{};
   settings.csi->kubelet_root = (root / "").lexically_normal().parent_path();
   settings.csi->node_name = options.node_name.empty() ? kubelet.node_name : options.node_name;
-  // A socket's path has at most 107 bytes, and lvmd appends 42.
-  if (settings.csi->kubelet_root.size() > 65 || settings.csi->kubelet_root == "/")
+  // The path of a socket must fit into sun_path (unix(7)) with its terminating zero.
+  constexpr std::size_t kSocketPathLimitBytes = 107;
+  constexpr std::string_view kSocketBelowRoot = "/plugins_registry/lvmd-topolvm.io-reg.sock";
+  if (settings.csi->kubelet_root.size() > kSocketPathLimitBytes - kSocketBelowRoot.size() ||
+      settings.csi->kubelet_root == "/")
     return fail(Code::kInvalidArgument,
                 "kubelet's directory {} is too long for a socket, or is the root: pass a symbolic "
                 "link to it with --kubelet-root",

@@ -22,7 +22,7 @@ struct Settings {
   std::optional<config::CsiSettings> csi{};
 };
 
-// An existing file decides. Options that contradict it are refused, and not ignored.
+// If lvmd.yaml exists, the settings come from it, and an option that contradicts it is an error.
 [[nodiscard]] Result<Settings> plan_settings(const cli::SetupOptions& options,
                                              const std::optional<config::Config>& config,
                                              const cli::Kubelet& kubelet);

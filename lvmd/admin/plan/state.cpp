@@ -50,7 +50,8 @@ Status check_unused(const GroupState& state, const std::string& path, const Disk
   return {};
 }
 
-// LVM joins no disks with different sectors, and md would change the sectors under the volumes.
+// LVM refuses disks with different sector sizes in one group. md accepts them, but would change the
+// sector size of the existing volumes.
 Status check_same_sectors(const GroupState& state, const std::string& path, const Disk& disk) {
   int other = state.sector_bytes;
   for (const auto& [name, each] : state.disks)

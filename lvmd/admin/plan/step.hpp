@@ -56,8 +56,9 @@ struct MoveExtents {
   std::string pv;
   std::string preferred;
 };
-// Makes lvmd erase those extents that are free when the group is complete again, if a class demands
-// that: the extents of one PV, or those that are in use on all others.
+// Asks lvmd to erase extents if a class demands erasure: all extents of `pv`, or with `of_others`,
+// the used extents of all other PVs. lvmd waits until no disk of the group is missing, and erases
+// only the extents that are free then.
 struct RequestErasure {
   std::string pv;
   bool of_others = false;

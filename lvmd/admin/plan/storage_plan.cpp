@@ -150,7 +150,8 @@ class MirrorPlanner {
                     array.id.substr(16, 8), array.id.substr(24));
     actions.emplace_back(action::CreateFile{mdadm_file(state_, array.id),
                                             fmt::format("ARRAY {} UUID={}\n", array.device, uuid)});
-    // The initramfs does not know the name of the host, and starts no incomplete array of another.
+    // The array needs --homehost=any, because the initramfs does not know the name of the host, and
+    // does not start an incomplete array that seems to belong to another host.
     std::vector<std::string> command{"mdadm",
                                      "--create",
                                      array.device,
@@ -176,7 +177,8 @@ class MirrorPlanner {
     return {};
   }
 
-  // An old disk that has just left the group is the last of the request.
+  // Adds an empty disk to each array that lacks one. The disks come from the end of the request,
+  // which has the old disks that this command has just emptied.
   Status complete_arrays() {
     for (const model::Array& array : std::exchange(incomplete_, {})) {
       if (disks_.empty.empty())
@@ -384,8 +386,14 @@ Result<PoolSize> pool_size(const std::string& option, model::Bytes free, model::
   } else {
     ASSIGN_OR_RETURN(data, cli::parse_size("--pool-size", option));
   }
-  // A chunk of 64 KiB needs 64 bytes (lvmthin(7)). Twice that leaves room for snapshots.
-  const model::Bytes wanted{std::clamp(data / 512, 8 * kMiB, 15360 * kMiB)};
+  // A chunk of 64 KiB needs 64 bytes of metadata (lvmthin(7)). Twice that leaves room for
+  // snapshots.
+  constexpr std::uint64_t kDataBytesPerMetadataByte = 512;
+  constexpr std::uint64_t kLeastNewMetadataBytes = 8 * kMiB;
+  // LVM's limit is just under 16 GiB.
+  constexpr std::uint64_t kMostNewMetadataBytes = 15360 * kMiB;
+  const model::Bytes wanted{
+      std::clamp(data / kDataBytesPerMetadataByte, kLeastNewMetadataBytes, kMostNewMetadataBytes)};
   const model::Bytes metadata = to_bytes(round_up_to_extents(wanted, extent_size, 1), extent_size);
   const std::uint64_t room = minus_floor_zero(free, {2 * metadata.value}).value;
   if (is_share) data = std::min(data, room);

@@ -28,7 +28,8 @@ struct StoragePlan {
   Steps steps{};
   bool has_group = false;
   model::VolumeGroup group{};
-  // The space that remains beside the new pools, which `group` has without their extents.
+  // The space that stays free after the new pools are created. The free extents in `group` do not
+  // account for those pools.
   model::Bytes free{};
 
   explicit StoragePlan(const GroupState& state) : has_group(state.exists), group(state.group) {
