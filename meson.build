@@ -74,5 +74,5 @@ if get_option('tests')
   subdir('tests')
 endif
 if get_option('fuzz')
-  subdir('tests/fuzz')
+  subdir('tests/local/fuzz')
 endif

@@ -84,6 +84,7 @@ nav:
       - reference/reliability.md
       - reference/test-results.md
   - Limitations: limitations.md
+  - Advisories: advisories.md
   - Internals:
       - architecture.md
       - Specification:
@@ -92,6 +93,7 @@ nav:
           - internals/csi.md
           - internals/goals.md
       - internals/moves.md
+      - internals/workarounds.md
       - internals/modules.md
       - internals/extending.md
       - internals/releasing.md

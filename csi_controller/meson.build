@@ -1,6 +1,5 @@
 # Modules in the order of their dependencies (docs/internals/modules.md).
 subdir('service')
 subdir('kube')
-subdir('moves')
-subdir('schedule')
+subdir('controllers')
 subdir('app')

@@ -10,11 +10,12 @@
 #include "csi_controller/app/metrics.hpp"
 #include "csi_controller/app/options.hpp"
 #include "csi_controller/app/sidecar_server.hpp"
+#include "csi_controller/controllers/node_cleanup.hpp"
+#include "csi_controller/controllers/protection.hpp"
+#include "csi_controller/controllers/schedule/schedule_run.hpp"
 #include "csi_controller/kube/kube_object_store.hpp"
-#include "csi_controller/schedule/schedule_run.hpp"
 #include "csi_controller/service/controller_service.hpp"
 #include "csi_controller/service/identity_service.hpp"
-#include "csi_controller/service/node_cleanup.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/result.hpp"
 #include "lib/base/this_process.hpp"
@@ -56,7 +57,8 @@ Result<std::unique_ptr<http::Endpoint>> open_endpoint(const std::string& address
   return http::Endpoint::open(std::move(listener.fd), std::move(pages));
 }
 
-// A signal may end it at any time. It is PID 1 in its container, which needs a handler for that.
+// A signal may end the run at any time. The process is PID 1 in its container, so the kernel
+// delivers SIGTERM only if there is a handler.
 Status run_once(const Options& options, const Schedule& schedule) {
   static_cast<void>(std::signal(SIGTERM, [](int /*signal*/) { std::_Exit(1); }));
   ASSIGN_OR_RETURN(const auto access, access_of(options));
@@ -70,10 +72,12 @@ Status run(const Options& options, const sigset_t& signals) {
   const Driver& driver = options.controller.driver;
   ASSIGN_OR_RETURN(auto stop_moves, kube::StopSignal::open());
   MoveRunner moves{access, std::move(stop_moves)};
+  const auto notify_moves = [&moves](const std::string& name) { moves.volume_changed(name); };
+  const auto make_protector = [](ObjectStore& objects) {
+    return std::make_unique<Protector>(objects);
+  };
   ASSIGN_OR_RETURN(const auto store,
-                   controller::open_object_store(access, driver, [&moves](const std::string& name) {
-                     moves.volume_changed(name);
-                   }));
+                   open_object_store(access, driver, notify_moves, make_protector));
   ASSIGN_OR_RETURN(auto stop_reading, kube::StopSignal::open());
   const BackupAges ages{access, std::move(stop_reading), driver.group(), options.schedules};
   Metrics metrics{&ages, options.runs_moves ? &moves : nullptr};

@@ -2,6 +2,7 @@ controller_app_deps = [
   controller_kube_dep,
   controller_moves_dep,
   controller_schedule_dep,
+  controllers_dep,
   http_dep,
   cli11_dep,
   prometheus_dep,

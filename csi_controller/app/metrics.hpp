@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "csi_controller/moves/move_runner.hpp"
-#include "csi_controller/schedule/backup_ages.hpp"
+#include "csi_controller/controllers/moves/move_runner.hpp"
+#include "csi_controller/controllers/schedule/backup_ages.hpp"
 #include "csi_controller/service/object_store.hpp"
 #include "lib/base/error.hpp"
 #include "lib/http/endpoint.hpp"

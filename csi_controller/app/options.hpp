@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "csi_controller/schedule/schedule.hpp"
+#include "csi_controller/controllers/node_cleanup.hpp"
+#include "csi_controller/controllers/schedule/schedule.hpp"
 #include "csi_controller/service/controller_service.hpp"
-#include "csi_controller/service/node_cleanup.hpp"
 #include "lib/base/log.hpp"
 
 namespace lvmd::controller {

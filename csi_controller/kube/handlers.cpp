@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 
 #include "csi_controller/kube/object_requests.hpp"
-#include "csi_controller/service/protection.hpp"
 #include "lib/base/log.hpp"
 #include "lib/base/parse_number.hpp"
 #include "lib/kube/json_member.hpp"
@@ -116,13 +115,13 @@ Status PersistentVolumesHandler::put(const json& object) {
     const std::lock_guard lock{mutex_};
     uses_.insert(use_of(volume));
   }
-  protector_.observe(volume);
+  if (controller_ != nullptr) controller_->observe(volume);
   return {};
 }
 
 Status PersistentVolumesHandler::erase(const json& object) {
   const PersistentVolumeSpec volume = parse_volume_spec(object, driver_);
-  protector_.forget(volume);
+  if (controller_ != nullptr) controller_->forget(volume);
   const std::lock_guard lock{mutex_};
   uses_.erase(use_of(volume));
   return {};

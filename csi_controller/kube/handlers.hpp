@@ -11,7 +11,7 @@
 #include "csi_controller/service/node_cache.hpp"
 #include "csi_controller/service/object_feed.hpp"
 #include "csi_controller/service/object_store.hpp"
-#include "csi_controller/service/protection.hpp"
+#include "csi_controller/service/persistent_volumes.hpp"
 #include "lib/kube/reflector.hpp"
 
 namespace lvmd::controller {
@@ -71,9 +71,9 @@ class PersistentVolumesHandler final : public kube::ResourceHandler {
  public:
   // The references must outlive the handler, which waits for the store's caches until `stop_fd` is
   // readable.
-  PersistentVolumesHandler(Driver driver, const ObjectStore& store, Protector& protector,
-                           int stop_fd)
-      : driver_(std::move(driver)), store_(store), protector_(protector), stop_fd_(stop_fd) {}
+  PersistentVolumesHandler(Driver driver, const ObjectStore& store,
+                           PersistentVolumeController* controller, int stop_fd)
+      : driver_(std::move(driver)), store_(store), controller_(controller), stop_fd_(stop_fd) {}
 
   [[nodiscard]] std::string name() const override { return "persistentvolumes"; }
   [[nodiscard]] std::string path() const override;
@@ -97,7 +97,7 @@ class PersistentVolumesHandler final : public kube::ResourceHandler {
   std::set<Use> uses_;
   const Driver driver_;
   const ObjectStore& store_;
-  Protector& protector_;
+  PersistentVolumeController* controller_;
   const int stop_fd_;
 };
 

@@ -92,13 +92,14 @@ Error to_store_error(Error error) {
 class KubeObjectStore final : public ObjectStore {
  public:
   KubeObjectStore(const KubeOptions& options, const Driver& driver, StopSignal stop,
-                  MoveListener listener)
+                  MoveListener listener, const MakeController& make_controller)
       : driver_(driver),
         stop_(std::move(stop)),
         requests_(options, stop_.fd()),
+        controller_(make_controller ? make_controller(*this) : nullptr),
         volumes_(driver.group(), feed_, std::move(listener)),
         nodes_(driver, node_cache_),
-        persistent_volumes_(driver, *this, protector_, stop_.fd()),
+        persistent_volumes_(driver, *this, controller_.get(), stop_.fd()),
         volumes_reflector_(options, volumes_, stop_.fd()),
         nodes_reflector_(options, nodes_, stop_.fd()),
         persistent_volumes_reflector_(options, persistent_volumes_, stop_.fd()) {}
@@ -155,7 +156,8 @@ class KubeObjectStore final : public ObjectStore {
 
   Result<std::optional<PersistentVolumeSpec>> find_persistent_volume(
       const std::string& handle) override {
-    // No selector finds a handle, and parallel searches would need a page of memory each.
+    // The API server cannot select by handle, so this lists all PersistentVolumes. Only one search
+    // runs at a time, because each holds a page of the list in memory.
     const std::lock_guard lock{search_mutex_};
     std::optional<PersistentVolumeSpec> found;
     const Status listed = visit_pages(kPersistentVolumesPath, "", [&](const nlohmann::json& item) {
@@ -308,7 +310,8 @@ class KubeObjectStore final : public ObjectStore {
     return body;
   }
 
-  // A list for each deleted volume would be slow, and a cluster may lack the kind of contents.
+  // Returns false if find_users() can skip its list. Listing all PersistentVolumes for each deleted
+  // volume would be slow, and a cluster may lack the CRD of VolumeSnapshotContents.
   Result<bool> may_be_shared(const LogicalVolume& object) {
     if (!is_snapshot(object))
       return !persistent_volumes_reflector_.is_synced() ||
@@ -393,7 +396,7 @@ class KubeObjectStore final : public ObjectStore {
   std::mutex search_mutex_;
   ObjectFeed feed_;
   NodeCache node_cache_;
-  Protector protector_{*this};
+  std::unique_ptr<PersistentVolumeController> controller_;
   VolumesHandler volumes_;
   NodesHandler nodes_;
   PersistentVolumesHandler persistent_volumes_;
@@ -401,16 +404,19 @@ class KubeObjectStore final : public ObjectStore {
   Reflector volumes_reflector_;
   Reflector nodes_reflector_;
   Reflector persistent_volumes_reflector_;
-  std::jthread protector_thread_{[this](const std::stop_token& stop) { protector_.run(stop); }};
+  std::jthread controller_thread_{[this](const std::stop_token& stop) {
+    if (controller_) controller_->run(stop);
+  }};
 };
 
 }  // namespace
 
 Result<std::unique_ptr<ObjectStore>> open_object_store(const KubeOptions& options,
-                                                       const Driver& driver,
-                                                       MoveListener listener) {
+                                                       const Driver& driver, MoveListener listener,
+                                                       const MakeController& make_controller) {
   ASSIGN_OR_RETURN(auto stop, StopSignal::open());
-  return std::make_unique<KubeObjectStore>(options, driver, std::move(stop), std::move(listener));
+  return std::make_unique<KubeObjectStore>(options, driver, std::move(stop), std::move(listener),
+                                           make_controller);
 }
 
 }  // namespace lvmd::controller

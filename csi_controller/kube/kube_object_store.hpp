@@ -8,6 +8,7 @@
 
 #include "csi_controller/service/driver.hpp"
 #include "csi_controller/service/object_store.hpp"
+#include "csi_controller/service/persistent_volumes.hpp"
 #include "lib/base/result.hpp"
 #include "lib/kube/kubeconfig.hpp"
 
@@ -17,9 +18,13 @@ namespace lvmd::controller {
 // move.
 using MoveListener = std::function<void(const std::string&)>;
 
+// The store outlives the controller, but is not usable before this function has returned.
+using MakeController = std::function<std::unique_ptr<PersistentVolumeController>(ObjectStore&)>;
+
 // Starts to list and watch in the background, and retries while the API server is unavailable.
-// Also runs a Protector.
+// Also runs the controller that `make_controller` returns, if that is set.
 [[nodiscard]] Result<std::unique_ptr<ObjectStore>> open_object_store(
-    const kube::KubeOptions& options, const Driver& driver, MoveListener listener = {});
+    const kube::KubeOptions& options, const Driver& driver, MoveListener listener = {},
+    const MakeController& make_controller = {});
 
 }  // namespace lvmd::controller

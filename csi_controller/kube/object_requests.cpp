@@ -35,7 +35,8 @@ std::string new_object_body(const NewObject& object) {
       spec[kind.field] = text;
   const std::string version = fmt::format("{}/{}", to_string(object.key.group), api::kVersion);
   if (!object.spec.move_from.empty()) spec["moveFrom"] = object.spec.move_from;
-  // Only the source of a full copy begins with this field. It must not outlive its target.
+  // Only the temporary source of a full copy is created with moveTo. The owner reference makes
+  // Kubernetes delete that source together with its target.
   if (const auto& to = object.spec.move_to) {
     spec["moveTo"] = kube::to_json(*to);
     metadata["ownerReferences"][0] = {

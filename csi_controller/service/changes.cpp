@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "csi_controller/service/persistent_volumes.hpp"
 #include "csi_controller/service/placement.hpp"
-#include "csi_controller/service/protection.hpp"
 #include "csi_controller/service/waiter.hpp"
 #include "lib/api/condition.hpp"
 #include "lib/api/names.hpp"
@@ -69,14 +69,16 @@ Result<LogicalVolume> await_import(ObjectStore& store, LogicalVolume object,
   return object;
 }
 
-// The target already has its size and its limits. csi-resizer repeats the call [C-MOVE-6].
+// The target of a move already has its size and its IO limits, so a change must wait until the move
+// has ended. csi-resizer repeats the call [C-MOVE-6].
 Status check_not_moving(const LogicalVolume& object) {
   if (!object.spec.move_to) return {};
   return fail(Code::kUnavailable, "the change follows when VolumeMove {} has ended",
               object.spec.move_to->volume_move);
 }
 
-// Otherwise the node would keep trying, and take the space as soon as a disk is added.
+// Resets spec.size after a failed expansion. Otherwise the node would keep trying, and take the
+// space as soon as a disk is added.
 Status withdraw_size(ObjectStore& store, const LogicalVolume& object, Quantity size) {
   if (!object.status.current_size || api::parse_quantity(object.spec.size) != size) return {};
   RETURN_IF_ERROR(store.set_size(object, *object.status.current_size, time_of_request()));
@@ -257,7 +259,8 @@ Result<LogicalVolume> confirm_deletion(ObjectStore& store, LogicalVolume object,
 
 namespace {
 
-// The call does not say which object is being deleted, so a single one is taken to be the caller's.
+// A CSI call has only the handle, and does not say which PersistentVolume or VolumeSnapshotContent
+// is being deleted. If only one of them has the handle, the call is taken to be about that one.
 Status check_no_other_user(const std::vector<HandleUser>& users, const std::string& handle) {
   const auto staying = std::ranges::find(users, false, &HandleUser::asks_for_deletion);
   if (users.size() < 2 || staying == users.end()) return {};

@@ -73,9 +73,9 @@ class Creation {
     const bool is_own = object_->uid == own_uid_;
     RETURN_IF_ERROR(is_own ? Status{} : plan_.check_matches_request(*object_));
     // The object stays: if it was restored from a backup of the cluster, its volume has data.
-    if (const std::string& reported = object_->status.volume_id;
-        !reported.empty() && reported != object_->uid &&
-        (is_own || reported != label_of(*object_, api::kVolumeIdLabel)))
+    const std::string& reported = object_->status.volume_id;
+    const bool reports_other_id = !reported.empty() && reported != object_->uid;
+    if (reports_other_id && (is_own || reported != label_of(*object_, api::kVolumeIdLabel)))
       return fail(Code::kFailedPrecondition,
                   "status.volumeID \"{}\" of LogicalVolume {} is not its UID {}: check node {} and "
                   "the admission policy lvmd-reconciler",
@@ -215,8 +215,9 @@ Status check_secret(ObjectStore& store, const VolumeRequest& request) {
   const auto name = store.read_secret_name(request.parameters.claim);
   if (!name) return name.error().code == Code::kNotFound ? Status{} : std::unexpected(name.error());
   const std::string needed = record_of(*request.source).secret;
-  if (!name->empty() && (needed.empty() || name->contains("${") || needed.ends_with("/" + *name)))
-    return {};
+  const bool may_be_same_secret =
+      needed.empty() || name->contains("${") || needed.ends_with("/" + *name);
+  if (!name->empty() && may_be_same_secret) return {};
   return fail(Code::kInvalidArgument,
               "a copy has the passphrase of its source, but "
               "csi.storage.k8s.io/node-stage-secret-name "
@@ -271,7 +272,8 @@ Result<NewObject> plan_volume(ObjectStore& store, const VolumeRequest& request) 
   return desired_volume(request, node, size);
 }
 
-// A claim that is recovered needs its labels, or its schedule would not select it [C-SNAP-6].
+// A backup records the labels of its claim. Without them, the backup schedule would not select a
+// claim that is recovered from the backup [C-SNAP-6].
 Result<NewObject> plan_snapshot(ObjectStore& store, const SnapshotRequest& request) {
   NewObject object = desired_snapshot(request);
   const std::string claim = annotated_claim(request.source);

@@ -139,7 +139,8 @@ Result<IoLimits> modified(IoLimits limits, const ParameterMap& mutable_parameter
 Result<bool> wants_online_snapshot(const ParameterMap& parameters) {
   ASSIGN_OR_RETURN(auto found, read(parameters, kSnapshotKeys));
   const std::string mode{value_or_empty(found, kMode)};
-  // Its owner would take a snapshot on the node for a backup.
+  // A class that names a storage needs an explicit mode. Otherwise its user could mistake a
+  // snapshot that is only on the node for a backup.
   if (mode != kOnline && mode != "offline" && !value_or_empty(found, kStorageName).empty())
     return fail(Code::kInvalidArgument,
                 "the VolumeSnapshotClass names a storage, but topolvm.io/snapshotMode is \"{}\": "

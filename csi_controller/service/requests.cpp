@@ -102,7 +102,9 @@ Status handle(const csi_v1::ControllerExpandVolumeRequest& request,
         .because(reason::kInvalidSize);
   const auto* const type = fs_types::find(request.volume_capability().mount().fs_type());
   const bool grows = range.required > size_of(object).value;
-  const std::int64_t minimum = grows && type != nullptr ? type->min_expanded_mib * 1024 * 1024 : 0;
+  constexpr std::int64_t kBytesInMebibyte = std::int64_t{1024} * 1024;
+  const std::int64_t minimum =
+      grows && type != nullptr ? type->min_expanded_mib * kBytesInMebibyte : 0;
   ASSIGN_OR_RETURN(const auto size, wanted_size(range, std::nullopt, minimum));
   ASSIGN_OR_RETURN(const auto grown, expand_volume(store, object, size, limit));
   response.set_capacity_bytes(size_of(grown).value);

@@ -98,7 +98,7 @@ RequestOutcome removal_outcome(const LogicalVolume& object, const LogicalVolume&
   if (deleted != nullptr && deleted->reason == api::camel_case(reason::kRestoreUnderWay))
     return std::unexpected(make_error(Code::kFailedPrecondition, "snapshot {} is in use: {}",
                                       object.key.name, deleted->message));
-  // The call has confirmed the deletion since.
+  // DeletionNotConfirmed is an outdated report, because this call has confirmed the deletion.
   if (!has_new_failure(object, before) ||
       is_because(object.status, api::reconciler_reason::kDeletionNotConfirmed))
     return std::nullopt;

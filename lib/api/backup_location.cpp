@@ -30,7 +30,7 @@ std::string repository_path(std::string_view base, const std::string& claim) {
   const auto is_reserved = [&kReserved](const std::string& part) {
     return std::ranges::count(kReserved, part) != 0;
   };
-  // "rest:https:", "" and the host.
+  // A URL without a path has three parts between its slashes: "rest:https:", "" and the host.
   constexpr std::size_t kPartsWithoutPath = 3;
   const bool has_path = split(base, '/').size() > kPartsWithoutPath;
   return has_path || std::ranges::any_of(split(claim, '/'), is_reserved) ? flat_path(claim) : claim;

@@ -58,11 +58,13 @@ bool is_snapshot(const LogicalVolume& object) {
 }
 
 bool is_protected(const LogicalVolume& volume) {
-  // A manifest that has left the directory store could not be annotated any more.
+  // Objects of the directory store have no resource version. They are never protected, because
+  // nobody could add the confirming annotation to a manifest that was removed.
   if (volume.resource_version.empty()) return false;
   if (volume.annotations.contains(kProtectedAnnotation))
     return annotation_of(volume, kProtectedAnnotation) != "false";
-  // An older csi-controller created it, and the reconciler may start before the newer one.
+  // An object that an older csi-controller created lacks the annotation, and the reconciler may
+  // start before a newer csi-controller has added it.
   const std::string& name = volume.key.name;
   return is_uuid(name.substr(name.find('-') + 1)) &&
          (!annotated_claim(volume).empty() || volume.annotations.contains(kSourceVolumeAnnotation));

@@ -101,6 +101,9 @@ struct VolumeStatus {
   std::optional<Quantity> current_size{};
   // The value of spec.ioLimits that lvmd last accepted [R-ATTR-2].
   std::string io_limits{};
+  // The two annotations of the revert whose result is in the condition Reverted [R-REVERT-1].
+  std::string revert_to{};
+  std::string revert_requested_at{};
   // The generation that the status describes, or 0 if the store has no generations.
   std::int64_t observed_generation = 0;
   // Includes the conditions of other controllers [R-OBJ-25].

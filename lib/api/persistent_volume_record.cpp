@@ -37,14 +37,17 @@ std::string escape_for_tag(std::string_view value) {
 }
 
 std::string unescape_from_tag(std::string_view text) {
+  // An escape is '#' and two hexadecimal digits.
+  constexpr std::size_t kEscapeLength = 3;
   std::string value;
   while (!text.empty()) {
     unsigned char byte = 0;
     const bool is_escape =
-        text.starts_with('#') && text.size() >= 3 &&
-        std::from_chars(text.begin() + 1, text.begin() + 3, byte, 16).ptr == text.begin() + 3;
+        text.starts_with('#') && text.size() >= kEscapeLength &&
+        std::from_chars(text.begin() + 1, text.begin() + kEscapeLength, byte, 16).ptr ==
+            text.begin() + kEscapeLength;
     value += is_escape ? static_cast<char>(byte) : text.front();
-    text.remove_prefix(is_escape ? 3 : 1);
+    text.remove_prefix(is_escape ? kEscapeLength : 1);
   }
   return value;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <optional>
-#include <utility>
 
 namespace lvmd::inline api {
 
@@ -11,7 +10,7 @@ std::vector<std::size_t> expired_backups(std::span<const std::int64_t> times, co
                                          std::int64_t now) {
   constexpr std::int64_t kHour = 3600;
   constexpr std::int64_t kDay = 24 * kHour;
-  // 1970 began on a Thursday.
+  // Weeks begin on Monday, but the times count from 1 January 1970, which was a Thursday.
   constexpr std::int64_t kSinceMonday = 3 * kDay;
   struct Rule {
     std::int64_t period = 0;
@@ -25,10 +24,15 @@ std::vector<std::size_t> expired_backups(std::span<const std::int64_t> times, co
   std::vector<std::size_t> expired;
   for (std::size_t index = times.size(); index-- > 0;) {
     if (times[index] > now + kClockSkewSeconds) continue;
-    bool is_kept = last-- > 0;
+    bool is_kept = last > 0;
+    --last;
     for (Rule& rule : rules) {
       const std::int64_t period = (times[index] + kSinceMonday) / rule.period;
-      if (std::exchange(rule.newer, period) != period && rule.left-- > 0) is_kept = true;
+      // A rule keeps only the newest backup of each period, which this loop visits first.
+      if (rule.newer == period) continue;
+      rule.newer = period;
+      if (rule.left > 0) is_kept = true;
+      --rule.left;
     }
     if (!is_kept) expired.push_back(index);
   }

@@ -111,13 +111,16 @@ Status sync_directory(const std::filesystem::path& path) {
 
 Status write_durably(const DurableFile& file, std::string_view bytes) {
   const std::string& name = file.temporary.native();
-  // After a crash it can be a second link to the file itself, so it must not be truncated.
+  // After a crash, the temporary name can be a second link to the file itself, so it is removed
+  // instead of truncated.
   ::unlink(name.c_str());
   const UniqueFd fd{::open(name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file.mode)};
   if (!fd || ::fchmod(fd.get(), file.mode) != 0) return fail_errno(errno, "creating " + name);
   Status done = write_all(fd.get(), bytes, "writing " + name);
   if (done && ::fsync(fd.get()) != 0) done = fail_errno(errno, "syncing " + name);
-  if (done && (file.replaces ? ::rename : ::link)(name.c_str(), file.path.c_str()) != 0) {
+  // Unlike rename(2), link(2) fails if the file exists.
+  const auto put_in_place = file.replaces ? ::rename : ::link;
+  if (done && put_in_place(name.c_str(), file.path.c_str()) != 0) {
     const int error = errno;
     done = fail_errno(error, fmt::format("renaming {} to {}", name, file.path.native()));
     if (error == EEXIST) done.error().code = Code::kAlreadyExists;

@@ -5,6 +5,13 @@
 
 #include <string_view>
 
+namespace lvmd {
+
+// The reason of a lvmd.v1.TransferError if the client has closed the stream of a move.
+inline constexpr std::string_view kStreamClosedReason = "StreamClosed";
+
+}  // namespace lvmd
+
 namespace lvmd::reason {
 
 // The request itself is invalid.

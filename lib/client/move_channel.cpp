@@ -1,15 +1,17 @@
-// The part of move_client.hpp that works on a Channel.
+#include "lib/client/move_channel.hpp"
+
 #include <sys/socket.h>
 
 #include <array>
 #include <vector>
 
-#include "lib/client/move_client.hpp"
-
 namespace lvmd::client {
 namespace {
 
+// In bytes. On the stream, each message follows its length, which has two bytes in big-endian
+// order.
 constexpr std::size_t kLargestMoveMessage = 4096;
+constexpr std::size_t kRelayBufferBytes = std::size_t{128} << 10U;
 
 Status write_fully(Channel& to, std::span<const char> bytes, const Proceed& proceed) {
   while (!bytes.empty()) {
@@ -39,7 +41,7 @@ void set_channel_timeouts(int socket) {
 
 Status relay(Channel& from, Channel& to, const Proceed& proceed,
              std::chrono::steady_clock::time_point* active_at) {
-  std::vector<char> buffer(std::size_t{128} << 10U);
+  std::vector<char> buffer(kRelayBufferBytes);
   for (;;) {
     RETURN_IF_ERROR(proceed());
     const auto count = from.read(buffer);

@@ -23,6 +23,10 @@ namespace {
 using MoveClock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kMoverPoll{25};
+constexpr std::chrono::milliseconds kLongestMoverPoll = 10 * kMoverPoll;
+// How long a cancelled mover has to stop.
+constexpr std::chrono::seconds kCancelledMoverWait{15};
+constexpr int kMoverStartAttempts = 10;
 constexpr std::chrono::seconds kCheckpointInterval{30};
 
 class SocketChannel final : public Channel {
@@ -107,7 +111,9 @@ Result<v1::MoveState> MoveClient::state() {
   auto request = make_volume_request<v1::GetMoveRequest>(volume_);
   request.set_id(id_);
   auto state = lvmd_.call(*lvmd_.stub<v1::MoveService>(), &v1::MoveService::Stub::GetMove, request);
-  if (state ? state->uuid().empty() : state.error().code == Code::kUnimplemented)
+  const bool is_too_old =
+      state ? state->uuid().empty() : state.error().code == Code::kUnimplemented;
+  if (is_too_old)
     return fail(Code::kUnimplemented,
                 "the running lvmd is too old for moves: upgrade and restart it");
   return state;
@@ -223,9 +229,9 @@ Result<v1::Transfer> MoveClient::transfer(v1::Operation operation, bool cancels)
 // Cancels the transfer if `proceed` fails, and then waits for a limited time.
 Result<v1::Transfer> MoveClient::await_end(v1::Operation operation, const Proceed& proceed) {
   auto deadline = MoveClock::time_point::max();
-  for (auto wait = kMoverPoll;; wait = std::min(wait + wait / 4, 10 * kMoverPoll)) {
+  for (auto wait = kMoverPoll;; wait = std::min(wait + wait / 4, kLongestMoverPoll)) {
     const bool cancels = deadline == MoveClock::time_point::max() && !proceed();
-    if (cancels) deadline = MoveClock::now() + std::chrono::seconds{15};
+    if (cancels) deadline = MoveClock::now() + kCancelledMoverWait;
     auto now = transfer(operation, cancels);
     if (!now || is_over(*now)) return now;
     if (MoveClock::now() > deadline)
@@ -254,9 +260,9 @@ Result<UniqueFd> MoveClient::open_stream(v1::Operation operation, const std::str
                                     &v1::TransferService::Stub::StartStream, request);
     if (started) break;
     // systemd may still have the unit of the previous round.
-    if (started.error().reason != reason::kMoverNotStarted || attempt == 10)
+    if (started.error().reason != reason::kMoverNotStarted || attempt == kMoverStartAttempts)
       return std::unexpected(started.error());
-    std::this_thread::sleep_for(10 * kMoverPoll);
+    std::this_thread::sleep_for(kLongestMoverPoll);
   }
 
   const std::string path = std::filesystem::path{lvmd_.socket_path()}.replace_filename(
@@ -291,9 +297,10 @@ Status MoveClient::send(const v1::RoundOffer& offer, const Proceed& proceed,
   }
   ASSIGN_OR_RETURN(const auto ended,
                    await_end(v1::OPERATION_SEND, [&consumed] { return consumed; }));
-  const bool was_interrupted =
-      !ended.has_error() || ended.error().message().ends_with("was interrupted");
-  return !consumed && was_interrupted ? consumed : outcome_of(ended);
+  // If the mover has only seen its stream end, the consumer's error is the cause.
+  const bool mover_has_own_error =
+      ended.has_error() && ended.error().reason() != kStreamClosedReason;
+  return consumed || mover_has_own_error ? outcome_of(ended) : consumed;
 }
 
 v1::RoundRequest MoveClient::request(const v1::MoveState& target) {
@@ -371,12 +378,14 @@ Status MoveClient::receive(const v1::RoundOffer& offer, std::uint64_t bytes_per_
   if (ended.error().code() == "TargetTooSmall")
     return fail(Code::kFailedPrecondition, "{}", ended.error().message());
   if (ended.phase() != v1::PHASE_SUCCEEDED) {
-    RETURN_IF_ERROR(ended.error().code() == "VerificationFailed" ? save({}, offer)
-                                                                 : save_position(ended));
+    // If the data is wrong, an empty checkpoint makes the next round copy everything again.
+    const bool has_wrong_data = ended.error().code() == "VerificationFailed";
+    RETURN_IF_ERROR(has_wrong_data ? save({}, offer) : save_position(ended));
     RETURN_IF_ERROR(proceed());
     return relayed || relayed.error().code == Code::kOutOfRange ? outcome_of(ended) : relayed;
   }
-  // The next round overwrites this state, and the source can die in the middle of it.
+  // The next round overwrites the target, and the source can die in the middle of that round. The
+  // snapshot keeps a consistent state that a person can then accept.
   std::string snapshot;
   if (target.thin() && !offer.last()) {
     ASSIGN_OR_RETURN(snapshot, take_snapshot());

@@ -16,7 +16,8 @@ EndPlan plan_ending(MoveAction action, const v1::MoveState& source) {
   };
   if (action == MoveAction::kRetire && source.sealed())
     return {EndStep::kRetire, unless_lost(MoveState::kSealed)};
-  // A last round that the target has not recorded must not be followed by a difference.
+  // The snapshots are removed before the seal ends. The target may have received a last round
+  // without recording it, so a later difference from one of them would give it wrong data.
   if (action == MoveAction::kStop || !source.snapshots().empty())
     return clean_up(source, unless_lost(MoveState::kStopped));
   if (source.sealed() || source.interrupted())
@@ -65,7 +66,7 @@ EndPlan plan_target(const TargetObserved& observed) {
   const v1::MoveState& target = *observed.volume;
   if (target.complete())
     return clean_up(target, target.accepted() ? MoveState::kAccepted : MoveState::kComplete);
-  // lvmctl completes it, after the return to its snapshot.
+  // lvmctl completes an accepted target itself, after it has reverted the target to its snapshot.
   if (target.accepted()) return {EndStep::kWait, MoveState::kCopying};
   if (target.checkpoint().filled() && !target.readable())
     return {EndStep::kWait, MoveState::kRefused};
@@ -103,10 +104,14 @@ v1::RoundOffer plan_offer(const v1::MoveState& source, const std::string& name,
   offer.set_thin(source.thin());
   *offer.mutable_content() = source.content();
   v1::Stream& stream = *offer.mutable_stream();
-  // A round that cannot be completed leaves the target in no known state.
+  // If an interrupted round cannot resume, the target no longer equals its base. The offer then has
+  // no base, so the round copies everything.
   if (has_base && (resumes || at.partial().empty())) stream.set_base(at.base());
   if (resumes) stream.set_position(at.position());
-  if (resumes || source.sealed()) offer.set_name(resumes ? at.partial() : name);
+  if (resumes)
+    offer.set_name(at.partial());
+  else if (source.sealed())
+    offer.set_name(name);
   offer.set_last(offer.name() == name);
   stream.set_size_bytes(source.size_bytes());
   stream.set_alignment(request.alignment());
@@ -125,7 +130,9 @@ Result<v1::Checkpoint> start_of(const v1::Checkpoint& target, const v1::RoundOff
   const bool resumes = target.partial() == offer.name() && target.base() == stream.base();
   const bool follows =
       stream.base().empty() || (target.partial().empty() && target.base() == stream.base());
-  if (resumes ? stream.position() > target.position() : !follows || stream.position() != 0)
+  const bool leaves_no_gap =
+      resumes ? stream.position() <= target.position() : follows && stream.position() == 0;
+  if (!leaves_no_gap)
     return fail(Code::kUnavailable,
                 "the source offers a round that does not follow the checkpoint");
   v1::Checkpoint start = target;
@@ -140,7 +147,8 @@ Result<v1::Checkpoint> start_of(const v1::Checkpoint& target, const v1::RoundOff
 
 bool must_record_start(const v1::Checkpoint& target, const v1::Checkpoint& start,
                        const v1::RoundOffer& offer) {
-  // A pod waits for the last round, and no other round can follow it.
+  // Only the last round may skip this write of LVM metadata, because a pod waits for that round,
+  // and no other round can follow it.
   if (!offer.last() || !target.partial().empty() || start.base() != target.base()) return true;
   // Without a snapshot, only the checkpoint shows that the target mixes two rounds.
   return target.snapshot().empty();

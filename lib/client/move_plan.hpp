@@ -1,5 +1,6 @@
 // The decisions of the source and the target of a move, for lvmd-reconciler and lvmctl. All
-// functions are pure. docs/internals/moves.md shows the states, and tests/simulation explores them.
+// functions are pure. docs/internals/moves.md shows the states, and tests/local/simulation explores
+// them.
 //
 // The target is not usable before the source is retired, and a source is retired only while it has
 // the seal under which the target was filled. So at most one of them is ever writable.
@@ -16,7 +17,8 @@
 
 namespace lvmd::client {
 
-// After the full copy, the verification, and the writes during that, each round is short.
+// The first round copies all data, the second verifies it, and the third copies what was written
+// meanwhile. Each later round is short.
 inline constexpr std::uint32_t kRoundsUntilSynced = 3;
 
 // What an end does with its own volume. After each step, the caller observes and plans again.

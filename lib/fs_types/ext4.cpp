@@ -67,7 +67,8 @@ int resize(const MountedFileSystem& mounted, std::uint64_t blocks) {
   return ::ioctl(mounted.directory, kResizeRequest, &blocks) == 0 ? 0 : errno;
 }
 
-// A freeze clears the flag "needs recovery". After an error, it proves nothing: see keep_journal().
+// A freeze clears the flag "needs recovery". After an error, the flag can be clear although the
+// journal is not empty: see keep_journal().
 bool is_journal_clean(int fd) {
   constexpr Field<std::uint32_t, std::endian::little> kIncompatibleFeatures{kIncompatible};
   constexpr Field<std::uint16_t, std::endian::little> kStateFlags{kState};
@@ -90,7 +91,8 @@ bool is_journal_empty(const Device& volume) {
   const auto dump = run_program("/sbin/dumpe2fs", arguments, std::chrono::minutes{1});
   if (!dump) return false;
   const std::string& text = dump->out;
-  const std::size_t start = text.find_first_of("0123456789", text.rfind("\nJournal start:"));
+  constexpr std::string_view kFirstBlockField = "\nJournal start:";
+  const std::size_t start = text.find_first_of("0123456789", text.rfind(kFirstBlockField));
   return start == std::string::npos || text[start] == '0';
 }
 
@@ -142,10 +144,11 @@ Status check(const Device& volume) {
 }
 
 Status repair(const Device& volume, bool /*may_discard*/) {
-  // e2fsck has its own ways if these fail.
+  // A failure of these two steps does not stop the repair, because e2fsck then handles the journal.
   if (keep_journal(volume)) static_cast<void>(replay_journal(volume));
   // The exit codes up to 3 mean that all errors were corrected (e2fsck(8)).
-  return repair_with(volume, {"e2fsck", "-f", "-y"}, 3);
+  constexpr int kLastCorrectedExitCode = 3;
+  return repair_with(volume, {"e2fsck", "-f", "-y"}, kLastCorrectedExitCode);
 }
 
 Status enable_features(const Device& volume, std::span<const std::string> options) {
@@ -167,12 +170,17 @@ Result<std::vector<ErrorCount>> errors(const MountedFileSystem& mounted) {
   return std::vector<ErrorCount>{{"errors_count", error_count(mounted.volume.number).value_or(0)}};
 }
 
-// Block group 1, for blocks of 1, 2 and 4 KiB. The bytes are s_max_mnt_count (-1) and the magic.
+// The first backup superblock is at the start of block group 1, whose offset depends on the block
+// size. The bytes are the field s_max_mnt_count (-1) and the magic number that follows it.
 std::vector<Magic> backup_superblocks(std::uint64_t /*size*/) {
   constexpr std::string_view kBytes = "\xff\xff\x53\xef";
-  return {{(8U << 20U) + 1024 + 0x36, kBytes},
-          {(32U << 20U) + 0x36, kBytes},
-          {(128U << 20U) + 0x36, kBytes}};
+  constexpr unsigned kMaxMountCount = 0x36;
+  constexpr unsigned kGroupWith1KibBlocks = (8U << 20U) + 1024;
+  constexpr unsigned kGroupWith2KibBlocks = 32U << 20U;
+  constexpr unsigned kGroupWith4KibBlocks = 128U << 20U;
+  return {{kGroupWith1KibBlocks + kMaxMountCount, kBytes},
+          {kGroupWith2KibBlocks + kMaxMountCount, kBytes},
+          {kGroupWith4KibBlocks + kMaxMountCount, kBytes}};
 }
 
 // A small ext4 has no backup superblock, but it has a root directory: inode 2, named ".".
@@ -222,10 +230,12 @@ extern constexpr FsType kExt4{
     .mkfs_inodes_option = "-N",
     .largest_sector = [](std::string_view head) -> std::uint64_t {
       const Sector superblock = sector_in(head, 2);
-      const std::uint64_t magic = Field<std::uint16_t, std::endian::little>{56}.in(superblock);
+      const std::uint64_t magic =
+          Field<std::uint16_t, std::endian::little>{ext4::kMagic}.in(superblock);
       const std::uint64_t log_block_size =
-          Field<std::uint32_t, std::endian::little>{24}.in(superblock);
-      return magic == 0xef53 && log_block_size <= 6 ? 1024U << log_block_size : 0;
+          Field<std::uint32_t, std::endian::little>{ext4::kLogBlockSize}.in(superblock);
+      if (magic != ext4::kMagicNumber || log_block_size > ext4::kMaxLogBlockSize) return 0;
+      return 1024U << log_block_size;
     },
     // -F does not ask before it formats a whole device. Data volumes need no blocks reserved for
     // root.

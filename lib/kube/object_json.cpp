@@ -145,6 +145,8 @@ VolumeStatus status_from(const json& object) {
   if (const auto size = parse_quantity(quantity_member(object, "currentSize")); size)
     status.current_size = *size;
   status.io_limits = string_member(object, "ioLimits");
+  status.revert_to = string_member(object, "revertTo");
+  status.revert_requested_at = string_member(object, "revertRequestedAt");
   status.observed_generation = integer_member(object, "observedGeneration");
   if (const json& conditions = member(object, "conditions"); conditions.is_array())
     for (const json& condition : conditions) status.conditions.push_back(condition_from(condition));
@@ -205,8 +207,8 @@ Result<LogicalVolume> object_from_json(Group group, const json& object) {
   const bool was_reconciled =
       volume.has_finalizer && label_of(volume, kCreatedByLabel) == kCreatedByValue;
   volume.lacks_volume_id = was_reconciled && label.empty() && volume.status == VolumeStatus{};
-  volume.has_metadata = was_reconciled && !label.empty() &&
-                        (has_class || (has_volume(volume) && !volume.is_imported())) &&
+  const bool is_class_settled = has_class || (has_volume(volume) && !volume.is_imported());
+  volume.has_metadata = was_reconciled && !label.empty() && is_class_settled &&
                         (volume.annotations.contains(kBackupAnnotation) || !backup_of(volume));
   // The API server keeps the timestamp and never removes it.
   volume.removal_wanted = !volume.deletion_timestamp.empty();
@@ -225,9 +227,11 @@ json to_json(const MoveTo& to) {
 json to_json(const MoveStatus& move) {
   json object{{"state", text_or_null(std::string{name_of(kMoveStates, move.state)})}};
   for (const auto& [name, field] : kMoveStringFields) object[name] = text_or_null(move.*field);
-  // The other node chooses some of these numbers.
+  // The other node chooses some of these numbers, so they are limited to the integers that every
+  // reader of JSON represents exactly.
+  constexpr std::uint64_t kLargestExactInteger = std::uint64_t{1} << 53U;
   for (const auto& [name, field] : kMoveCounts)
-    object[name] = std::min<std::uint64_t>(move.*field, std::uint64_t{1} << 53U);
+    object[name] = std::min<std::uint64_t>(move.*field, kLargestExactInteger);
   return object;
 }
 

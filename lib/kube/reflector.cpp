@@ -67,7 +67,8 @@ void Reflector::watch_until_relist() {
   bool was_interrupted = false;
   while (!stopped()) {
     Status ended = was_interrupted ? check_version() : Status{};
-    // The revision of a restored etcd may have caught up during an outage [R-KUBE-16].
+    // After an outage, all objects are listed again. The revision of a restored etcd may have
+    // caught up meanwhile, and check_version() would then miss the restore [R-KUBE-16].
     const bool is_outage = !ended && ended.error().code == Code::kUnavailable && failures_ > 0;
     if (is_outage) return failed("watch", ended.error());
     const auto begin = std::chrono::steady_clock::now();

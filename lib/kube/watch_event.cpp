@@ -32,7 +32,7 @@ std::optional<WatchEvent::Kind> kind_of(std::string_view type) {
 
 Result<ListPage> parse_list(std::string_view text) {
   json list = json::parse(text, nullptr, false);
-  // An empty list of metadata has null.
+  // In an empty list of metadata, the API server sends null instead of an empty array.
   if (list.contains("items") && list["items"].is_null()) list["items"] = json::array();
   if (!member(list, "items").is_array())
     return fail(Code::kUnavailable, "the API server's response is not a list");

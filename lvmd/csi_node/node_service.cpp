@@ -119,7 +119,8 @@ Result<std::optional<volumes::ResolvedVolume>> NodeService::find_volume(NodeCall
     volume.device.clear_recorded_fs_type();
   }
   if (internal::VolumeDevice* const device = device_in(call.job)) {
-    // The mounter closes such a volume if it can, and waits for the worker.
+    // A volume whose disk has returned is not refused here. The mounter closes it if it can, and
+    // waits until the worker has reconnected it.
     const bool waits =
         volume.device.reconnects() && (call.job.has_stage() || call.job.has_publish());
     if (!waits) RETURN_IF_ERROR(volumes::check_accessible(volume.device));

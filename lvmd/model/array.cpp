@@ -48,7 +48,7 @@ void complete_member(ArrayMember& member, const ArrayMember* known, std::uint64_
       was_in_sync ? std::min(known->inherited_sectors, sum_of(member.bad_blocks)) : shared_sectors;
   if (known == nullptr) return;
   member.id = known->id;
-  // udev knows nothing about a disk that is just leaving.
+  // udev has no serial number or links for a disk that is being detached, so use the recorded ones.
   if (member.paths.size() > 1 || !member.serial.empty() || known->paths.empty()) return;
   if (known->paths.front() != member.paths.front()) return;
   member.serial = known->serial;
@@ -69,12 +69,15 @@ class ArrayExamination {
     examine_bad_blocks(array);
     std::set<std::string> drives;
     for (const ArrayMember& member : array.members)
-      for (const std::string& drive : member.drives)
-        if (member.state == MemberState::kInSync && !drives.insert(drive).second)
+      for (const std::string& drive : member.drives) {
+        if (member.state != MemberState::kInSync) continue;
+        const bool is_shared = !drives.insert(drive).second;
+        if (is_shared)
           add(ArrayHealth::kSharedDrive,
               "two members of array {} are on the same disk {}, so its failure would lose the "
               "data: run `lvmctl disk replace {} NEW_DISK`",
               array.device, drive, member.name());
+      }
     if (array.action == Array::Action::kResync)
       add(ArrayHealth::kNotice, "md is synchronizing array {}, which is slower meanwhile",
           array.device);
@@ -198,11 +201,15 @@ void apply_record(Array& array, std::span<const ArrayMember> recorded) {
       former_states.insert(known != nullptr ? known->state : MemberState::kRemoved);
     complete_member(member, known, shared_sectors);
   }
-  // At the end of a replacement, md drops the source of the copy at once. Beside a stale member, a
-  // new copy proves nothing, because it may be a copy of that one.
+  // At the end of a replacement, md drops the source of the copy at once, so an array that has only
+  // newly rebuilt members is current. If it also has a stale member, the rebuilt member proves
+  // nothing, because it may be a copy of the stale one.
   const bool has_only_new_copies = former_states == std::set{MemberState::kRebuilding};
-  array.is_outdated = !former_states.contains(MemberState::kInSync) && !has_only_new_copies &&
-                      std::ranges::count(recorded, MemberState::kInSync, &ArrayMember::state) != 0;
+  const bool has_current_member =
+      former_states.contains(MemberState::kInSync) || has_only_new_copies;
+  const bool had_member_in_sync =
+      std::ranges::count(recorded, MemberState::kInSync, &ArrayMember::state) != 0;
+  array.is_outdated = had_member_in_sync && !has_current_member;
   for (ArrayMember member : recorded) {
     if (array.find(member.id) != nullptr) continue;
     const bool is_needed = array.is_outdated

@@ -107,7 +107,8 @@ Condition condition_of_finding(const ArrayFinding& finding) {
   return {};
 }
 
-// Unlike `lvchange --refresh`, both commands copy the whole leg, which may have writes of its own.
+// The failed leg may have writes that the other legs lack. So the remedy names two commands that
+// copy the whole leg, which `lvchange --refresh` does not do.
 std::string leg_remedy(const VolumeGroup& group, std::string_view disk) {
   return fmt::format(
       "for each of LVM's RAID volumes that `lvs --all --options +health_status {0}` shows as not "
@@ -205,7 +206,8 @@ Condition condition_of_copies(const VolumeGroup& group, const LogicalVolume& lv)
                   "again; otherwise run `lvmctl scrub --repair`");
 }
 
-// The repair of a pool on LVM's RAID 1 leaves this state.
+// Reports a pool whose data is mirrored but whose metadata is not. The repair of a pool on LVM's
+// RAID 1 leaves it in this state.
 Condition condition_of_metadata(const VolumeGroup& group, const LogicalVolume& pool) {
   const LogicalVolume* const data = group.find(pool.name + "_tdata");
   const LogicalVolume* const metadata = group.find(pool.name + "_tmeta");
@@ -317,14 +319,14 @@ Condition condition_of(const VolumeGroup& group, const LogicalVolume& lv,
   const LogicalVolume* const pool = lv.role == LvRole::kThinPool ? &lv : group.find(lv.pool);
   Condition found = worse(condition_of_disks(group, lv), condition_of_arrays(group, lv));
   if (pool != nullptr) {
-    // A pool that accepts no writes matters more than a lost leg. A volume cannot be reconnected
-    // to a damaged pool.
+    // worse() prefers its first argument, so the pool's condition wins a tie: a pool that accepts
+    // no writes matters more than a lost leg, and a volume cannot be reconnected to a damaged pool.
     if (!found.is_unusable() || pool->disk_access < DiskAccess::kStale)
       found = worse(condition_of_pool(group, *pool), std::move(found));
   }
   if (pool != &lv && !lv.is_active())
     found = worse(std::move(found), unusable(kVolumeInactive, describe_inactive(group, lv)));
-  if (lv.role == LvRole::kCowSnapshot && lv.attr.find_first_of("IS", 4) == 4)
+  if (lv.role == LvRole::kCowSnapshot && lv.flags().is_invalid_snapshot())
     found =
         worse(std::move(found),
               unusable("SnapshotInvalid", fmt::format("the snapshot has run out of space or had an "

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <set>
 
@@ -11,15 +10,6 @@
 
 namespace lvmd::model {
 namespace {
-
-// The positions in lv_attr, see lvs(8).
-constexpr std::size_t kTypeLetter = 0;
-constexpr std::size_t kAllocationLetter = 2;
-constexpr std::size_t kHealthLetter = 8;
-
-char letter_of(const LogicalVolume& lv, std::size_t position) {
-  return position < lv.attr.size() ? lv.attr[position] : '-';
-}
 
 bool share_a_disk(const std::vector<const LogicalVolume*>& legs) {
   std::set<std::uint32_t> seen;
@@ -30,14 +20,13 @@ bool share_a_disk(const std::vector<const LogicalVolume*>& legs) {
 }
 
 DiskAccess access_through(const LogicalVolume& lv, const std::vector<const LogicalVolume*>& legs) {
-  const auto is_in_sync = [](const LogicalVolume* leg) {
-    return letter_of(*leg, kTypeLetter) == 'i';
-  };
+  const auto is_in_sync = [](const LogicalVolume* leg) { return leg->flags().is_image_in_sync(); };
   // During the first synchronization no leg is in sync, but each has all data that was written.
   const bool knows_source = std::ranges::any_of(legs, is_in_sync);
   const Layout layout = layout_of(lv);
   const bool is_redundant = layout.copies > 1 || layout.parity > 0;
-  // Each set of this many neighbours must provide its data.
+  // The legs form sets of `width` neighbours. Each set can lose `dispensable` legs and keep its
+  // data.
   const std::size_t width = layout.copies > 1 ? layout.copies : legs.size();
   const std::size_t dispensable = layout.copies - 1 + layout.parity;
   DiskAccess needed = DiskAccess::kComplete;
@@ -89,11 +78,12 @@ class AccessVisitor {
 
  private:
   void examine_segments(LogicalVolume& lv) {
-    lv.is_moving = std::isupper(letter_of(lv, kAllocationLetter)) != 0;
+    lv.is_moving = lv.flags().is_locked();
     // A move does not need its destination, and reports the errors of its source.
     if (lv.is_pvmove()) lv.has_stale_table = false;
     if (lv.has_stale_table) lv.disk_access = DiskAccess::kStale;
-    // Until the end of a move, its source has all data. That is the PV that may not be allocated.
+    // Until the end of a move, its source has all data. The source is the PV that is not
+    // allocatable.
     const bool has_source = lv.is_pvmove() && std::ranges::any_of(lv.disks, [this](auto disk) {
                               const PhysicalVolume& pv = group_.physical_volumes[disk];
                               return !pv.missing && !pv.allocatable;
@@ -102,7 +92,7 @@ class AccessVisitor {
       PhysicalVolume& pv = group_.physical_volumes[disk];
       if (pv.missing) lv.disk_access = has_source ? DiskAccess::kComplete : DiskAccess::kMissing;
       const LogicalVolume* const whole = group_.find(lv.part_of);
-      if (letter_of(lv, kHealthLetter) == 'r' && whole != nullptr &&
+      if (lv.flags().needs_refresh() && whole != nullptr &&
           whole->redundancy == Redundancy::kDegraded)
         pv.has_failed_leg = true;
     }
@@ -158,7 +148,7 @@ bool needs_partial_activation(const LogicalVolume& lv) {
 }
 
 const LogicalVolume* lost_snapshot_of(const VolumeGroup& group, const LogicalVolume& lv) {
-  if (letter_of(lv, kTypeLetter) != 'o') return nullptr;
+  if (!lv.flags().is_origin_of_thick_snapshot()) return nullptr;
   for (const LogicalVolume& other : group.logical_volumes)
     if (other.origin == lv.name && other.disk_access == DiskAccess::kMissing) return &other;
   return nullptr;
@@ -193,7 +183,8 @@ std::vector<Allocation> allocate_expansion(const VolumeGroup& group, const Logic
   std::map<std::uint32_t, std::size_t> owners;
   for (std::size_t leg = 0; leg < legs.size(); ++leg)
     for (const std::uint32_t disk : legs[leg]->disks) owners[disk] = leg;
-  // Otherwise it gives the longest range to the first leg, so each range is longer than the next.
+  // When the legs cannot stay, LVM gives the longest range to the first leg. So the range offered
+  // for each leg is one extent longer than that for the next leg.
   const auto margin = [&legs](std::size_t leg) { return legs.size() - 1 - leg; };
   std::vector<FreeRange> ranges = allocatable_ranges(group);
   std::vector<Allocation> steps;

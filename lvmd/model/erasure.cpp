@@ -10,6 +10,8 @@ namespace lvmd::model {
 namespace {
 
 constexpr char kKept = 'c';
+// The last character in the name of the copy that replaces a volume in a revert.
+constexpr char kReplacementSuffix = 'e';
 
 bool is_reserved(std::string_view name) {
   return name.starts_with(kErasurePrefix) && is_object_uid(name);
@@ -58,11 +60,11 @@ std::optional<ErasureKind> erasure_of(const LogicalVolume& lv) {
 }
 
 std::string replacement_name(std::uint64_t seqno) {
-  return fmt::format("{}{:011x}e", kErasurePrefix, seqno);
+  return fmt::format("{}{:011x}{}", kErasurePrefix, seqno, kReplacementSuffix);
 }
 
 bool has_reserved_name(const LogicalVolume& lv) {
-  return is_removed(lv) || (is_reserved(lv.name) && lv.name.back() == 'e');
+  return is_removed(lv) || (is_reserved(lv.name) && lv.name.back() == kReplacementSuffix);
 }
 
 Status check_erase_is_zero(const ClassCatalog& catalog, std::string_view volume_group) {
@@ -77,7 +79,7 @@ Status check_erase_is_zero(const ClassCatalog& catalog, std::string_view volume_
 }
 
 bool skips_zeroing(const LogicalVolume& pool) {
-  return pool.role == LvRole::kThinPool && pool.attr.size() > 7 && pool.attr[7] != 'z';
+  return pool.role == LvRole::kThinPool && pool.flags().skips_zeroing();
 }
 
 Bytes pending_erasure_size(const VolumeGroup& group) {

@@ -170,8 +170,8 @@ Layout layout_of(const LogicalVolume& lv) {
   const std::string_view type = lv.segment_type;
   const std::uint32_t areas = std::max<std::uint32_t>(lv.stripes, 1);
   Layout layout;
-  // The third character of lv_attr is the allocation policy. Only "anywhere" permits more space.
-  if (lv.attr.size() > 2 && lv.attr[2] == 'a') layout.policy = "anywhere";
+  // Of the allocation policies, only "anywhere" permits more space.
+  if (lv.flags().allocates_anywhere()) layout.policy = "anywhere";
   if (type == "raid1" || type == "mirror") {
     layout.copies = areas;
   } else if (type.starts_with("raid10")) {

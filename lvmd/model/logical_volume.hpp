@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lvmd/model/lv_attr.hpp"
 #include "lvmd/model/units.hpp"
 
 namespace lvmd::model {
@@ -122,7 +123,7 @@ struct LogicalVolume {
   bool writable = true;
   // "/dev/<vg>/<lv>".
   std::string path;
-  // The ten characters of `lvs -o lv_attr`.
+  // The ten characters of `lvs -o lv_attr`, for clients. flags() decodes them.
   std::string attr;
   // Unset if the volume is inactive. A killed LVM command can leave a device without a table.
   std::optional<DeviceState> device{};
@@ -154,10 +155,11 @@ struct LogicalVolume {
   // pvmove is moving extents of the volume or of one of its parts.
   bool is_moving = false;
 
+  [[nodiscard]] LvAttr flags() const { return LvAttr{attr}; }
   [[nodiscard]] bool is_active() const { return device && device->live_table; }
   [[nodiscard]] bool is_visible() const { return role != LvRole::kInternal; }
   // LVM's activation skip flag: only `lvchange -ay -K` activates the volume.
-  [[nodiscard]] bool skips_activation() const { return attr.ends_with('k'); }
+  [[nodiscard]] bool skips_activation() const { return flags().skips_activation(); }
   // The space that LVM reserves for the repair of a pool. It has no data.
   [[nodiscard]] bool is_pool_spare() const { return name.ends_with("_pmspare"); }
   // One of LVM's RAID volumes, other than RAID 0.
@@ -165,7 +167,7 @@ struct LogicalVolume {
     return segment_type.starts_with("raid") && !segment_type.starts_with("raid0");
   }
   // The temporary mirror that pvmove creates.
-  [[nodiscard]] bool is_pvmove() const { return attr.starts_with('p'); }
+  [[nodiscard]] bool is_pvmove() const { return flags().is_pvmove(); }
   // An image of a RAID volume or of a mirror.
   [[nodiscard]] bool is_leg() const {
     return name.starts_with(part_of + "_rimage_") || name.starts_with(part_of + "_mimage_");

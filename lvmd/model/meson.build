@@ -14,6 +14,7 @@ model = static_library(
   'health.cpp',
   'layout.cpp',
   'lvcreate_arguments.cpp',
+  'lvm_messages.cpp',
   'membership.cpp',
   'names.cpp',
   'request_rules.cpp',

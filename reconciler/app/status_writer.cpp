@@ -57,6 +57,8 @@ Status StatusWriter::write(VolumeStatus status) {
   // the object [R-KUBE-13].
   object.status.observed_generation = status.observed_generation;
   object.status.io_limits = std::move(status.io_limits);
+  object.status.revert_to = std::move(status.revert_to);
+  object.status.revert_requested_at = std::move(status.revert_requested_at);
   object.status.conditions = std::move(status.conditions);
   object.status.csi = std::move(status.csi);
   return {};

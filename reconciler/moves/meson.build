@@ -3,8 +3,6 @@ reconciler_moves = static_library(
   'reconciler_moves',
   'move_controller.cpp',
   'move_task.cpp',
-  'source.cpp',
-  'target.cpp',
   'tls.cpp',
   dependencies: reconciler_moves_deps,
   kwargs: module_options,

@@ -45,7 +45,8 @@ void MoveController::run(const std::stop_token& stop, const Key& key, Running& r
   for (;;) {
     while (const auto object = needed()) running.task->step(*object, stop);
     running.task->finish();
-    // changed() starts no second task meanwhile.
+    // changed() starts no second task while this one exists. So the object is checked again under
+    // the lock, or a change during finish() would be lost.
     const std::lock_guard lock{mutex_};
     running.has_ended = !needed();
     if (running.has_ended) return;

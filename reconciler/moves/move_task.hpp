@@ -19,8 +19,9 @@
 
 namespace lvmd::reconciler {
 
-// Only one source of a node at a time runs the two rounds that read all of its data. The others
-// need no snapshot meanwhile, and a backup can still start [R-MOVE-5].
+// Only one source of a node at a time runs the two rounds that read all of its data. The source
+// that holds this semaphore has the "turn". The others need no snapshot meanwhile, and a backup can
+// still start [R-MOVE-5].
 using FullRounds = std::binary_semaphore;
 
 // What all tasks share. Each member is thread-safe.

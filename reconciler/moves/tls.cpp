@@ -23,10 +23,16 @@ namespace {
 
 constexpr std::chrono::seconds kHandshakeTimeout{20};
 constexpr std::size_t kMostHandshakes = 32;
+constexpr int kMoveConnectSeconds = 5;
+// The listener checks this often whether it must stop.
+constexpr int kAcceptPollMilliseconds = 1000;
+constexpr std::size_t kFingerprintBytes = 32;  // The size of a SHA-256 digest.
+constexpr std::size_t kTlsReadAheadBytes = std::size_t{128} << 10U;
 
 using Address = UniqueC<addrinfo, &freeaddrinfo>;
 
-// The peer chooses the text, so no name is resolved. With `any`, the host only selects the family.
+// Parses IP:PORT. Another node chooses the text, so no host name is resolved. With `any`, the
+// result is the wildcard address of the IP's family, on which a listener accepts all connections.
 Result<Address> parse_address(const std::string& text, bool any = false) {
   const std::size_t colon = text.rfind(':');
   std::string host = text.substr(0, colon);
@@ -51,7 +57,7 @@ Failure tls_error(std::string_view what) {
 }
 
 std::string fingerprint_of(const X509* certificate) {
-  std::array<unsigned char, 32> digest{};
+  std::array<unsigned char, kFingerprintBytes> digest{};
   if (X509_digest(certificate, EVP_sha256(), digest.data(), nullptr) != 1) return {};
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
@@ -74,7 +80,7 @@ class TlsChannel final : public client::Channel {
     return self.is_authorized_ ? 1 : 0;
   }
 
-  // The client passes the id of its move.
+  // The client passes the id of its move, which it sends as the server name. The server passes "".
   Status shake_hands(const std::string& id, const client::Proceed& proceed) {
     const int on = 1;
     const int off = 0;
@@ -151,7 +157,7 @@ void accept_connections(const std::stop_token& stop, const UniqueFd& listener,
   std::list<std::future<void>> handshakes;
   while (!stop.stop_requested()) {
     pollfd polled{.fd = listener.get(), .events = POLLIN, .revents = 0};
-    if (::poll(&polled, 1, 1000) <= 0) continue;
+    if (::poll(&polled, 1, kAcceptPollMilliseconds) <= 0) continue;
     UniqueFd socket{::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC)};
     handshakes.remove_if([](const auto& one) {
       return one.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
@@ -194,10 +200,10 @@ Result<TlsIdentity> TlsIdentity::generate() {
     return tls_error("cannot create a key for moves");
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_cert_verify_callback(context, &TlsChannel::verify, nullptr);
-  // A stream has its own end.
+  // The stream of a mover marks its own end, so the receiver detects a truncation without TLS.
   SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_read_ahead(context, 1);
-  SSL_CTX_set_default_read_buffer_len(context, std::size_t{128} << 10U);
+  SSL_CTX_set_default_read_buffer_len(context, kTlsReadAheadBytes);
   identity.fingerprint_ = fingerprint_of(certificate.get());
   return identity;
 }
@@ -207,7 +213,7 @@ TlsIdentity::Connected TlsIdentity::connect(const std::string& address, const st
                                             const client::Proceed& proceed) const {
   ASSIGN_OR_RETURN(const auto peer, parse_address(address));
   UniqueFd socket{::socket(peer->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-  const timeval timeout{.tv_sec = 5, .tv_usec = 0};
+  const timeval timeout{.tv_sec = kMoveConnectSeconds, .tv_usec = 0};
   if (::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0 ||
       ::connect(socket.get(), peer->ai_addr, peer->ai_addrlen) != 0)
     return fail(
@@ -227,7 +233,8 @@ TlsIdentity::Connected TlsIdentity::accept(UniqueFd socket, const Authorize& aut
   // TLS 1.3 has no second handshake, so these references are not used later.
   auto channel = std::make_unique<TlsChannel>(
       context_.get(), std::move(socket), [&](const std::string& named, const std::string& found) {
-        return authorize(id = named, found);
+        id = named;
+        return authorize(id, found);
       });
   RETURN_IF_ERROR(channel->shake_hands("", proceed));
   return channel;

@@ -58,7 +58,8 @@ bool tag_owned_volumes(VolumeStore& store, client::VolumeService& service,
   for (const ListedVolume& volume : inventory.volumes) {
     const auto holder = holders.find(volume.name);
     if (holder == holders.end() || !needs_tags(volume, *holder->second, owner)) continue;
-    if (stop.stop_requested() || left-- == 0) return has_tagged;
+    if (stop.stop_requested() || left == 0) return has_tagged;
+    --left;
     if (const auto tagged = tag_volume(store, service, volume, *holder->second, owner); !tagged)
       log::warning(fmt::format("cannot set the owner tag of {}, the volume of {}: {}", volume.path,
                                to_string(holder->second->key), describe(tagged.error())));

@@ -97,7 +97,8 @@ Step plan_running(const LogicalVolume& desired, const SnapshotObserved& observed
   if (reported == now || (same_but_progress(reported, now) && !observed.progress_due))
     return AwaitTransfer{now.operation};
   SnapshotUpdate update = snapshot_update(desired, std::move(reported));
-  // csi-controller then makes a restored volume that large.
+  // If a restore needs more space than the volume had, the status reports that size, so that
+  // csi-controller makes a restored volume large enough.
   if (const Quantity needed{observed.transfer->restore_size_bytes}; needed.value != 0)
     update.volume = provisioned_status(desired, needed, needed);
   return WriteSnapshotStatus{std::move(update)};

@@ -115,7 +115,8 @@ std::optional<Step> plan_imported_transfer(const LogicalVolume& desired,
   if (!desired.is_imported() || (now && !is_written_by_lvmd(*now))) return std::nullopt;
   if (!desired.restore_from.empty())
     return desired.removal_wanted ? std::nullopt : plan_imported_restore(desired, volume);
-  // Nobody has asked for the deletion that a restored status may show.
+  // A restored status can show the deletion of the backup although this object is not being
+  // deleted. The status is reset, so that the backup stays.
   if (now && now->operation == Operation::kDelete && !desired.removal_wanted)
     return write_snapshot(desired, pending_backup(desired, now->storage));
 

@@ -75,8 +75,9 @@ template <>
 Status SnapshotController::run(const FindBackup& /*step*/, const VolumeController& /*volume*/) {
   const SnapshotStatus& snapshot = *object().status.snapshot;
   ASSIGN_OR_RETURN(auto settings, services_.catalog->open_location(object(), snapshot.storage));
-  // The call occupies a worker.
-  settings.deadline_seconds = 120;
+  // The deadline is short, because the call blocks one of the reconciler's workers.
+  constexpr int kLookupSeconds = 120;
+  settings.deadline_seconds = kLookupSeconds;
   ASSIGN_OR_RETURN(auto check, services_.transfers->check(object().uid,
                                                           {.location = snapshot.repository,
                                                            .settings = std::move(settings)},

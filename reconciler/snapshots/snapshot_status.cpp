@@ -109,7 +109,8 @@ TransferError error_of(Operation operation, const Transfer& transfer) {
   return error;
 }
 
-// The backups of a host have other IDs, and never have an object.
+// Lists the newest backups whose IDs are UUIDs. The others were made on a host without Kubernetes,
+// and never have an object.
 std::string listing_of(const std::vector<std::string>& ids) {
   std::vector<std::string> newest;
   for (const std::string& id : std::views::reverse(ids))

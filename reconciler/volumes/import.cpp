@@ -30,8 +30,11 @@ std::string contradiction(const LogicalVolume& object, const ListedVolume& volum
                        details.is_encrypted ? "" : "not ", object.spec.attributes.encryption);
   if (details.is_sealed && !object.spec.move_to && !object.removal_wanted)
     return "a move has sealed it, and its other copy may be newer";
-  // TopoLVM's snapshots are writable LVs.
-  if (is_snapshot(object) ? !details.is_read_only && !details.claim.empty() : details.is_read_only)
+  // TopoLVM's snapshots are writable LVs, so a writable LV contradicts a snapshot's object only if
+  // it belongs to a claim.
+  const bool is_volume_of_claim = !details.is_read_only && !details.claim.empty();
+  const bool has_other_kind = is_snapshot(object) ? is_volume_of_claim : details.is_read_only;
+  if (has_other_kind)
     return fmt::format("it is {} and spec.accessType is \"{}\"",
                        details.is_read_only ? "a read-only snapshot" : "the volume of a claim",
                        object.spec.access_type);

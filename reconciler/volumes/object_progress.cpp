@@ -16,6 +16,8 @@ VolumeStatus provisioned_status(const LogicalVolume& desired, Quantity size, Qua
   VolumeStatus status{.volume_id = desired.volume_id(),
                       .current_size = size,
                       .io_limits = desired.status.io_limits,
+                      .revert_to = desired.status.revert_to,
+                      .revert_requested_at = desired.status.revert_requested_at,
                       .observed_generation = desired.generation,
                       .conditions = desired.status.conditions,
                       .snapshot = desired.status.snapshot,

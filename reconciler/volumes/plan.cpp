@@ -69,8 +69,10 @@ VolumeStep await_confirmation(const LogicalVolume& desired) {
 VolumeStep plan_removal(const LogicalVolume& desired, const VolumeObserved& observed,
                         const SnapshotConstraint& constraint) {
   if (!desired.has_finalizer) return Nothing{};  // [R-PLAN-2]
-  // No cluster has created an LV whose name is not a UUID [R-IMPORT-3].
-  if (is_abandoned(desired) || (desired.is_imported() && !is_uuid(desired.volume_id())))
+  // A cluster names its LVs with UUIDs. Somebody else has created an imported LV with another name,
+  // so the deletion of the object keeps it [R-IMPORT-3].
+  const bool is_foreign_import = desired.is_imported() && !is_uuid(desired.volume_id());
+  if (is_abandoned(desired) || is_foreign_import)
     return observed.owner_cleared ? VolumeStep{Abandon{}} : VolumeStep{ClearOwner{}};
   if (const auto foreign = check_volume_id(desired)) return refuse(desired, *foreign);
   if (desired.is_imported()) {
@@ -165,8 +167,9 @@ std::optional<VolumeStep> plan_import(const LogicalVolume& desired, const Volume
                                       const SnapshotConstraint& constraint, Quantity size) {
   if (!observed.imported) return FindImport{};
   if (const auto& conflict = observed.imported->conflict) return UnmetPrecondition{*conflict};
-  const bool is_found = observed.size || (has_volume(desired) && is_backed_up(desired) &&
-                                          desired.status.snapshot->operation == Operation::kBackup);
+  const bool is_stored_backup = has_volume(desired) && is_backed_up(desired) &&
+                                desired.status.snapshot->operation == Operation::kBackup;
+  const bool is_found = observed.size || is_stored_backup;
   if (!is_found && !(constraint.is_enabled && is_snapshot(desired)))
     return UnmetPrecondition{missing_import(desired)};
   if (!desired.has_metadata) return AddFinalizer{};
@@ -175,28 +178,30 @@ std::optional<VolumeStep> plan_import(const LogicalVolume& desired, const Volume
   return WriteStatus{provisioned_status(desired, *observed.size, size)};
 }
 
-// The condition's message begins with the request, so that each request gets one response.
+// The status records the request beside its result, so that each request gets one response.
 std::optional<VolumeStep> plan_revert(const LogicalVolume& desired,
                                       const VolumeObserved& observed) {
-  const std::string snapshot = annotation_of(desired, kRevertAnnotation);
+  const std::string snapshot =
+      truncate_text(annotation_of(desired, kRevertAnnotation), kStatusFieldBytes);
   if (snapshot.empty()) return std::nullopt;
-  const std::string request =
-      fmt::format("request of \"{}\" for snapshot {}: ",
-                  truncate_text(annotation_of(desired, kRevertTimeAnnotation), kStatusFieldBytes),
-                  truncate_text(snapshot, kStatusFieldBytes));
-  const Condition* const last = find_condition(desired.status.conditions, kRevertedType);
-  if (last != nullptr && last->message.starts_with(request)) return std::nullopt;
+  const std::string time =
+      truncate_text(annotation_of(desired, kRevertTimeAnnotation), kStatusFieldBytes);
+  if (desired.status.revert_to == snapshot && desired.status.revert_requested_at == time)
+    return std::nullopt;
   if (!observed.revert) return resolve_class(desired, observed).value_or(Revert{});
   const Status& result = *observed.revert;
   std::string text = result ? "the volume was reverted" : describe(result.error());
   if (result && desired.spec.attributes.is_encrypted())
     text += ", and has the passphrase that it had when the snapshot was taken";
   VolumeStatus status = desired.status;
-  set_condition(status.conditions,
-                make_condition(kRevertedType, result ? kTrue : kFalse,
-                               result ? std::string{reconciler_reason::kRevertSucceeded}
-                                      : camel_case(reason_of(result.error())),
-                               request + text));
+  status.revert_to = snapshot;
+  status.revert_requested_at = time;
+  set_condition(
+      status.conditions,
+      make_condition(kRevertedType, result ? kTrue : kFalse,
+                     result ? std::string{reconciler_reason::kRevertSucceeded}
+                            : camel_case(reason_of(result.error())),
+                     fmt::format("request of \"{}\" for snapshot {}: {}", time, snapshot, text)));
   return WriteStatus{std::move(status)};
 }
 

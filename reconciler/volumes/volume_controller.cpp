@@ -38,7 +38,8 @@ client::VolumeName VolumeController::name() const {
 }
 
 void VolumeController::remove_new_volume() {
-  if (!std::exchange(created_, false) || object().is_imported()) return;
+  const bool was_created = std::exchange(created_, false);
+  if (!was_created || object().is_imported()) return;
   const Status removed = service_.remove(name());
   if (removed)
     log::notice(
@@ -175,7 +176,8 @@ Status VolumeController::run(const Revert& /*step*/) {
     if (found && !found->uid.empty()) snapshot = found->volume_id();
   }
   Status result = service_.revert(name(), snapshot, time);
-  // The outcome is unknown, and lvmd tells it when the request is repeated.
+  // After a transient error, the volume may or may not be reverted. lvmd returns the outcome when
+  // the request is repeated.
   if (!result && is_transient(result.error().code))
     return fail(Code::kUnavailable, "{}", result.error().message);
   observed_.revert = std::move(result);

@@ -37,7 +37,7 @@ OURS, RECONCILER, PEER = "csi-controller", "lvmd-reconciler", "topolvm-controlle
 SIDECARS = ("csi-provisioner", "csi-resizer", "csi-snapshotter")
 REAL_NODES = ("real-0", "real-1")
 _CONTROLLER, _RECONCILER = f"csi_controller/app/{OURS}", f"reconciler/app/{RECONCILER}"
-_FAKE_LVMD = ("tests/fakes/fake-node", "lvmd/programs/lvmd-server")
+_FAKE_LVMD = ("tests/support/fakes/fake-node", "lvmd/programs/lvmd-server")
 # Nothing sends the heartbeats of the nodes. With its default of 20 requests a second,
 # kube-controller-manager would limit both drivers to the same few claims a second.
 _PLANE_FLAGS = {"kube-controller-manager": (

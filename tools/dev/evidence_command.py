@@ -23,5 +23,5 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
 
 
 def run(arguments: argparse.Namespace, progress: Progress) -> int:
-    return subprocess.run([sys.executable, "-m", "tests.lint.evidence", *arguments.rule], cwd=ROOT,
+    return subprocess.run([sys.executable, "-m", "tests.local.lint.evidence", *arguments.rule], cwd=ROOT,
                           check=False).returncode

@@ -28,7 +28,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         help="also build with clang 19 and run clang-tidy")
     parser.add_argument("--accept-interface", action="store_true",
                         help="first record additions to the interface of clients "
-                        "(tests/lint/interface.txt)")
+                        "(tests/local/lint/interface.txt)")
     parser.set_defaults(run=run)
 
 
@@ -36,7 +36,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     suites = named(["lint", "lint-built"] if arguments.full else ["lint"])
     packages.ensure(*sorted({group for suite in suites for group in suite.groups}))
     if arguments.accept_interface:
-        process.logged("recording the interface", [sys.executable, "-m", "tests.lint.interface"],
+        process.logged("recording the interface", [sys.executable, "-m", "tests.local.lint.interface"],
                        progress, log_name="accept-interface")
     results = []
     for result in run_suites(suites, Runner(progress)):

@@ -142,7 +142,7 @@ class Fuzzer(pytest.Item):
         corpus = _FINDINGS / name / "corpus"
         corpus.mkdir(parents=True, exist_ok=True)
         done = subprocess.run(
-            [BUILD / f"fuzz/tests/fuzz/fuzz-{name}", f"-max_total_time={_FUZZ_SECONDS}",
+            [BUILD / f"fuzz/tests/local/fuzz/fuzz-{name}", f"-max_total_time={_FUZZ_SECONDS}",
              "-timeout=10", "-rss_limit_mb=2048", "-max_len=16384", "-print_final_stats=1",
              f"-artifact_prefix={_FINDINGS / name}/", corpus, self.path.parent / "seeds" / name],
             cwd=ROOT, text=True, errors="replace", stdin=subprocess.DEVNULL,

@@ -39,7 +39,7 @@ class Part:
     host: str = ""
     """The distribution of its VM (`tools/testbed/vm/hosts.py`), if not that of `--host`."""
     processors: int = 2
-    """The processors of a VM that `tests/e2e` or `tests/cluster` starts. Other VMs have two. One takes
+    """The processors of a VM that `tests/kubernetes` starts. Other VMs have two. One takes
     less time, but is not enough for kubelet (ADR 15)."""
     estimate: float = 2
     """The usual minutes of one of its files on two CPUs without KVM, until a run is recorded."""
@@ -79,7 +79,7 @@ class Part:
         own = [Path(path) for path in paths if Path(path).name.startswith("long_")]
         rest = tuple(path for path in paths if Path(path) not in own)
         return [replace(self, only=rest)] * bool(rest) + [
-            replace(self, name=f"{path.parent.name}-{path.stem.removeprefix('long_')}",
+            replace(self, name=f"{path.parents[1].name}-{path.stem.removeprefix('long_')}",
                     only=(str(path),)) for path in own]
 
 
@@ -103,38 +103,37 @@ class Suite:
 
 
 _BUILD, _VM, _E2E = ("build",), ("build", "vm"), ("build", "vm", "e2e")
-# The servers that tests/system/stores starts.
+# The servers that tests/node/support/stores starts.
 _STORES = ("rest-server", "versitygw")
 _KUBERNETES = ("etcd", "kube-apiserver", "kubectl")
 _SIDECARS = ("csi-provisioner", "csi-resizer", "csi-snapshotter", "snapshot-controller")
 _CLUSTER = (*_KUBERNETES, "kube-controller-manager", "kube-scheduler", "kubelet", *_SIDECARS)
-_UNIT, _RPC, _SYSTEM, _EXTERNAL = (
-    "tests/unit/unit-tests", "tests/rpc/rpc-tests", "tests/system/system-tests",
-    "tests/system/external-tests")
+_UNIT, _RPC = "tests/local/unit/unit-tests", "tests/local/rpc/rpc-tests"
+_NODE, _EXTERNAL = "tests/node/node-tests", "tests/node/external-tests"
 
 CLUSTER = Suite("cluster", (
-    Part("cluster", ("tests/cluster/test_*.py",), 45, _E2E, needs=_CLUSTER),
+    Part("cluster", ("tests/kubernetes/cluster/*/test_*.py",), 45, _E2E, needs=_CLUSTER),
 ), side_by_side=True)
 
 SUITES = (
-    Suite("lint", (Part("lint", ("tests/lint/test_*.py",), groups=("lint",), estimate=0.05),)),
+    Suite("lint", (Part("lint", ("tests/local/lint/test_*.py",), groups=("lint",), estimate=0.05),)),
     Suite("unit", (
         Part("unit", program=_UNIT, groups=_BUILD),
-        Part("simulation", program="tests/simulation/simulation-tests", groups=_BUILD, estimate=0.5),
+        Part("simulation", program="tests/local/simulation/simulation-tests", groups=_BUILD, estimate=0.5),
         Part("unit-python", (
-            "tests/system/*/test_*.py", "tests/differential/test_*.py", "tests/torture/test_*.py",
-            "tools/**/test_*.py", "tests/cluster/test_mounts.py"), estimate=0.05),
+            "tests/node/support/*/test_*.py", "tests/kubernetes/cluster/support/test_*.py",
+            "tests/support/*/test_*.py", "tools/**/test_*.py"), estimate=0.05),
     )),
-    Suite("lint-built", (Part("lint-built", ("tests/lint/built/test_*.py",), groups=_BUILD,
+    Suite("lint-built", (Part("lint-built", ("tests/local/lint/built/test_*.py",), groups=_BUILD,
                               estimate=0.1),)),
     Suite("rpc", (Part("rpc", program=_RPC, groups=_BUILD),)),
-    Suite("system", (
-        Part("system-node", ("tests/system/test_*.py",), 50, _VM, estimate=1),
-        Part("system", program=_SYSTEM, minutes=50, groups=_VM, estimate=12),
-        Part("system-debian13", ("tests/system/test_life_cycle.py",), 10, _VM, host="debian13"),
+    Suite("node", (
+        Part("node-python", ("tests/node/*/test_*.py",), 50, _VM, estimate=1),
+        Part("node", program=_NODE, minutes=50, groups=_VM, estimate=12),
+        Part("node-debian13", ("tests/node/hosts/test_life_cycle.py",), 10, _VM, host="debian13"),
     ), side_by_side=True),
-    Suite("e2e", (
-        Part("e2e", ("tests/e2e/test_*.py",), 50, _E2E, needs=_KUBERNETES, processors=1,
+    Suite("api", (
+        Part("api", ("tests/kubernetes/api/*/test_*.py",), 50, _E2E, needs=_KUBERNETES, processors=1,
              estimate=0.5),
     ), side_by_side=True),
     CLUSTER,
@@ -148,49 +147,52 @@ def _long(name: str, files: str, minutes: float, estimate: float, groups: tuple[
 
 _PACKAGE = ("vm", "e2e", "package")
 LONG = (
-    Suite("long-system", (
-        Part("system-long", program=_SYSTEM, minutes=120, groups=_VM, tag="long", estimate=40),
-        Part("system-external", program=_EXTERNAL, minutes=30, groups=_VM, estimate=8),
-        _long("system-variations", "tests/system/test_*.py tests/system/long_*.py", 240, 12,
+    Suite("long-node", (
+        Part("node-long", program=_NODE, minutes=120, groups=_VM, tag="long", estimate=40),
+        Part("node-external", program=_EXTERNAL, minutes=30, groups=_VM, estimate=8),
+        _long("node-variations", "tests/node/*/test_*.py tests/node/*/long_*.py", 240, 12,
               (*_VM, "shells"), _STORES),
         _long("vm", "tools/testbed/vm/test_*.py tools/testbed/vm/long_*.py", 20, 1, ("vm",)),
     ), side_by_side=True),
-    Suite("long-e2e", (
-        _long("e2e-variations", "tests/e2e/test_*.py tests/e2e/long_*.py", 80, 1.2, _E2E,
+    Suite("long-api", (
+        _long("api-variations", "tests/kubernetes/api/*/test_*.py tests/kubernetes/api/*/long_*.py", 80, 1.2, _E2E,
               _KUBERNETES),
     ), side_by_side=True),
     Suite("long-cluster", (
-        _long("cluster-variations", "tests/cluster/test_*.py tests/cluster/long_*.py", 150, 12,
+        _long("cluster-variations",
+              "tests/kubernetes/cluster/*/test_*.py tests/kubernetes/cluster/*/long_*.py", 150, 12,
               _E2E, _CLUSTER),
     ), side_by_side=True),
     # These nodes need both CPUs. Beside a second VM, kubelet misses heartbeats and probes time out.
     Suite("long-cluster-load", (
-        _long("cluster-load", "tests/cluster/long_many.py tests/cluster/long_pods.py "
-              "tests/cluster/long_move_pods.py", 150, 40, _E2E, _CLUSTER),
+        _long("cluster-load", "tests/kubernetes/cluster/claims/long_many.py "
+              "tests/kubernetes/cluster/driver/long_*.py "
+              "tests/kubernetes/cluster/moves/long_move_pods.py", 150, 40, _E2E, _CLUSTER),
     )),
     # The programs of others have timeouts that a second VM makes them miss.
     Suite("long-conformance", (
-        _long("differential", "tests/differential/test_differential.py", 25, 8, _E2E,
+        _long("differential", "tests/node/topolvm/test_differential.py", 25, 8, _E2E,
               ("topolvm-lvmd",)),
-        _long("sanity", "tests/cluster/long_sanity*.py tests/cluster/long_swap.py", 90, 25, _E2E,
+        _long("sanity", "tests/kubernetes/cluster/conformance/long_*.py", 90, 25, _E2E,
               (*_CLUSTER, "csi-sanity", "hypertopolvm")),
-        _long("external-storage", "tests/cluster/long_external_storage.py", 150, 60, _E2E,
+        _long("external-storage", "tests/kubernetes/cluster/conformance/long_external_storage.py",
+              150, 60, _E2E,
               (*_CLUSTER, "storage-e2e", "agnhost", "ginkgo")),
     )),
     # These cases compile the packages.
     Suite("long-packaging", (
-        _long("chart", "tests/chart/long_*.py", 30, 3, ("e2e", "push"), _KUBERNETES),
-        _long("packages", "tests/system/long_packages.py", 240, 80, _PACKAGE, ("topolvm-lvmd",)),
-        _long("release", "tests/release/long_*.py", 180, 20,
+        _long("chart", "tests/kubernetes/api/chart/long_*.py", 30, 3, ("e2e", "push"), _KUBERNETES),
+        _long("packages", "tests/release/packages/long_packages.py", 240, 80, _PACKAGE, ("topolvm-lvmd",)),
+        _long("release", "tests/release/packages/long_*.py", 180, 20,
               (*_PACKAGE, "release", "push", "fleet")),
-        _long("helm", "tests/cluster/long_helm*.py", 180, 25, _PACKAGE, _CLUSTER),
+        _long("helm", "tests/release/helm/long_*.py", 180, 25, _PACKAGE, _CLUSTER),
     )),
-    Suite("long-torture", (_long("torture", "tests/torture/long_*.py", 180, 45, _VM),),
+    Suite("long-torture", (_long("torture", "tests/node/torture/long_*.py", 180, 45, _VM),),
           side_by_side=True),
     # Debian 12 starts a server with the package of promtool, so even the short cases are here.
     Suite("long-monitoring", (
-        _long("alerts", "tests/monitoring/test_*.py", 5, 0.5, ("alerts",)),
-        _long("prometheus", "tests/monitoring/long_*.py", 20, 5, (*_VM, "prometheus")),
+        _long("alerts", "tests/local/alerts/test_*.py", 5, 0.5, ("alerts",)),
+        _long("prometheus", "tests/node/monitoring/long_*.py", 20, 5, (*_VM, "prometheus")),
     ), side_by_side=True),
     Suite("long-sanitizers", (
         Part("asan-unit", program=_UNIT, minutes=15, groups=_BUILD, variant=ADDRESS),
@@ -199,10 +201,10 @@ LONG = (
         Part("tsan-reconciler", program=_UNIT, minutes=15, groups=_BUILD, tag="reconciler",
              variant=THREAD),
         Part("tsan-rpc", program=_RPC, minutes=20, groups=_BUILD, variant=THREAD),
-        Part("fuzz", ("tests/fuzz/fuzz_*.cpp",), 10, _BUILD, variant=FUZZ, estimate=0.4),
+        Part("fuzz", ("tests/local/fuzz/fuzz_*.cpp",), 10, _BUILD, variant=FUZZ, estimate=0.4),
     )),
 )
 
 ALL = (*SUITES, *LONG)
-DEFAULT = ("lint", "unit", "lint-built", "rpc", "system")
+DEFAULT = ("lint", "unit", "lint-built", "rpc", "node")
 """The suites of `./dev test` without options. They need no Kubernetes."""

@@ -45,7 +45,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
                         "expressions, such as 'transfer and not kill'")
     parser.add_argument("--host", choices=hosts.HOSTS,
                         help="the distribution in the VM; default: this machine's. Without --suite "
-                        "or files, runs only the suite system")
+                        "or files, runs only the suite node")
     parser.add_argument("--all", action="store_true",
                         help="run every suite, or those of --suite, except the files that the record "
                         "has as passed; so the same command resumes after an interruption")
@@ -69,7 +69,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     if arguments.host:
         select_host(arguments.host)
         if not arguments.files:
-            arguments.suite = arguments.suite or ["system"]
+            arguments.suite = arguments.suite or ["node"]
     everything = (arguments.all or arguments.list or arguments.report or arguments.files
                   ) and not arguments.suite
     suites = named([suite.name for suite in ALL] if everything else arguments.suite)

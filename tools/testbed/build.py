@@ -55,7 +55,7 @@ CLANG = Variant("clang", "clang++-19",
                 ("base", "build", "full"))
 
 _SANITIZED = (*_UNITY, "-Doptimization=g")
-_TESTS = ("tests/unit/unit-tests", "tests/rpc/rpc-tests", "lvmd/programs/lvmd-server")
+_TESTS = ("tests/local/unit/unit-tests", "tests/local/rpc/rpc-tests", "lvmd/programs/lvmd-server")
 # A finding of a sanitizer ends the program. Warnings are not errors here, because instrumented code
 # causes additional ones. The other builds check warnings.
 ADDRESS = Variant(
@@ -80,8 +80,8 @@ FUZZ = Variant(
     ("-Dwerror=true", "-Dtests=false", "-Dfuzz=true", "-Db_sanitize=address,undefined",
      "-Db_lundef=false", "-Dcpp_args=-fsanitize=fuzzer-no-link -fno-sanitize-recover=all"),
     ("base", "build", "fuzz"),
-    targets=tuple(f"tests/fuzz/{path.stem.replace('_', '-', 1)}"
-                  for path in sorted((ROOT / "tests/fuzz").glob("fuzz_*.cpp"))))
+    targets=tuple(f"tests/local/fuzz/{path.stem.replace('_', '-', 1)}"
+                  for path in sorted((ROOT / "tests/local/fuzz").glob("fuzz_*.cpp"))))
 
 
 def build(progress: Progress, variant: Variant = GCC) -> Path:

@@ -23,7 +23,7 @@ from . import run as torture
 from .fixture import CLIENT
 
 _MINUTES = 10.0
-_CLIENT_TARGET = "tests/torture/torture-client"
+_CLIENT_TARGET = "tests/node/support/torture/torture-client"
 
 
 def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:

@@ -19,6 +19,7 @@
 #include "lvmd/admin/host/repair.hpp"
 #include "lvmd/admin/plan/storage_plan.hpp"
 #include "lvmd/lvm/state/arrays.hpp"
+#include "lvmd/model/lvm_messages.hpp"
 
 namespace lvmd::admin {
 namespace {
@@ -45,15 +46,16 @@ Status create_pool(const GroupState& state, const action::CreatePool& pool) {
 
 Status forget_group(const GroupState& state) {
   const std::string selection = fmt::format(R"(vg_name="{}")", state.name);
-  // Each round frees the devices below those that it removes.
+  // A device is open while another one lies on it, so each round removes only the top layer.
   for (std::string before;;) {
     ASSIGN_OR_RETURN(const auto left, cli::query({"dmsetup", "info", "--columns", "--noheadings",
                                                   "--options=name", "--select", selection}));
-    if (left.empty() || left.starts_with("No devices")) break;
-    if (std::exchange(before, left) == left)
+    if (model::reports_no_devices(left)) break;
+    if (left == before)
       return fail(Code::kFailedPrecondition,
                   "some of these devices are in use: {}. Stop their pods, and repeat this command",
                   fmt::join(split(left), ", "));
+    before = left;
     static_cast<void>(run({{"dmsetup", "remove", "--retry", "--select", selection + "&&open=0"}}));
   }
   std::error_code ignored;
@@ -62,7 +64,8 @@ Status forget_group(const GroupState& state) {
                         : Status{};
 }
 
-// The superblock of another member need not show that it has writes which the chosen one lacks.
+// Marks all other members as diverged, because their superblocks do not always show that they have
+// writes which the chosen member lacks.
 Status choose_member(const model::Array& array, const std::string& id) {
   for (const model::ArrayMember& other : array.members) {
     if (other.id == id || other.id.empty()) continue;
@@ -72,7 +75,8 @@ Status choose_member(const model::Array& array, const std::string& id) {
   return state::record_current_member(array, id);
 }
 
-// The step is the first of a plan for `state`, so all that its actions name exists.
+// Runs one action. Its step was just planned from `state`, so each array, PV and volume that the
+// action names exists in `state`.
 struct Executor {
   const Job& job;
   const GroupState& state;

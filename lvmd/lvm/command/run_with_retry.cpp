@@ -8,6 +8,7 @@
 
 #include "lib/base/reason.hpp"
 #include "lvmd/lvm/command/vg_lock.hpp"
+#include "lvmd/model/lvm_messages.hpp"
 
 namespace lvmd::lvm {
 namespace {
@@ -16,17 +17,6 @@ using std::chrono_literals::operator""ms;
 
 constexpr std::chrono::milliseconds kFirstPause = 50ms;
 constexpr std::chrono::milliseconds kLongestPause = 500ms;
-
-bool reports_held_lock(const LvmOutcome& outcome) {
-  const auto has = [&outcome](std::string_view text) {
-    return std::ranges::any_of(outcome.errors,
-                               [text](const std::string& error) { return error.contains(text); });
-  };
-  if (has("flock failed: Resource temporarily unavailable")) return true;
-  // LVM locks a second file first, and this is its only message when that lock is held. If a file
-  // cannot be opened or locked, LVM prints another error too.
-  return has("Can't get lock for ") && !has(" failed: ");
-}
 
 }  // namespace
 
@@ -46,7 +36,7 @@ Result<LvmOutcome> run_with_retry(LvmRunner& lvm, const LvmCommand& command,
     const bool is_over = std::chrono::steady_clock::now() + pause > deadline;
     // A process such as lvs may have held the lock only while the command ran. Then neither query
     // finds a holder, and only LVM's messages report the lock.
-    if (!holder && !reports_held_lock(*outcome)) return outcome;
+    if (!holder && !model::reports_held_lock(outcome->errors)) return outcome;
     if (is_over) {
       const std::string who =
           holder ? describe(*holder) : "other processes that each hold the lock briefly";

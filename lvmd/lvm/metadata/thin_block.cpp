@@ -9,11 +9,19 @@
 namespace lvmd::metadata {
 namespace {
 
+// Every kind of block has its checksum and its own block number at these byte offsets.
+constexpr std::size_t kBlockChecksumOffset = 0;
+constexpr std::size_t kBlockNumberOffset = 8;
+
 // After their headers, a bitmap has a reference count of two bits for each block, and the index of
 // the metadata space map has an entry for each bitmap: its block, and its number of free blocks.
 constexpr std::size_t kHeaderBytes = 16;
 constexpr std::size_t kIndexEntryBytes = 16;
-constexpr std::uint64_t kBlocksPerBitmap = (kNodeBytes - kHeaderBytes) * 4;
+constexpr std::uint64_t kReferenceCountsPerByte = 4;
+constexpr std::uint64_t kBlocksPerBitmap = (kNodeBytes - kHeaderBytes) * kReferenceCountsPerByte;
+
+// The polynomial of CRC-32C (RFC 3720), with its bits reversed.
+constexpr std::uint32_t kCastagnoliPolynomial = 0x82f63b78U;
 
 std::uint32_t crc32c(std::string_view bytes) {
   static constexpr auto kCrc32c = [] {
@@ -21,7 +29,7 @@ std::uint32_t crc32c(std::string_view bytes) {
     for (std::uint32_t i = 0; i < table.size(); ++i) {
       table[i] = i;
       for (int bit = 0; bit < 8; ++bit)
-        table[i] = (table[i] >> 1U) ^ ((table[i] & 1U) * 0x82f63b78U);
+        table[i] = (table[i] >> 1U) ^ ((table[i] & 1U) * kCastagnoliPolynomial);
     }
     return table;
   }();
@@ -32,7 +40,8 @@ std::uint32_t crc32c(std::string_view bytes) {
 }
 
 std::uint32_t checksum(const ThinBlock& block, std::uint32_t kind) {
-  return crc32c({block.page->begin() + 4, block.page->end()}) ^ kind;
+  // The checksum covers everything after its own field.
+  return crc32c({block.page->begin() + kHalfWordBytes, block.page->end()}) ^ kind;
 }
 
 void store(ThinBlock::Page& page, std::size_t at, std::uint32_t value) {
@@ -42,7 +51,8 @@ void store(ThinBlock::Page& page, std::size_t at, std::uint32_t value) {
 
 Failure unreadable_space_map() { return fail(Code::kInternal, "cannot read the new space map"); }
 
-// Recounts the bitmap of the index entry at the offset `entry` of `index`, and writes that block.
+// Counts the free blocks in the bitmap that the entry at the byte offset `entry` of `index` refers
+// to. Stores the count in that entry, and writes `index` back to the disk.
 Status recount(int fd, ThinBlock& index, std::uint32_t kind, std::size_t entry) {
   ThinBlock bitmap;
   if (entry + kIndexEntryBytes > kNodeBytes || !bitmap.read(fd, index(entry, kWordBytes)) ||
@@ -53,24 +63,25 @@ Status recount(int fd, ThinBlock& index, std::uint32_t kind, std::size_t entry) 
     for (unsigned shift = 0; shift < 8; shift += 2)
       if ((static_cast<unsigned char>(byte) & (3U << shift)) == 0) ++count;
   store(*index.page, entry + kWordBytes, count);
-  store(*index.page, 0, checksum(index, kind));
-  const auto offset = static_cast<off_t>(index(8, kWordBytes) * kNodeBytes);
+  store(*index.page, kBlockChecksumOffset, checksum(index, kind));
+  const auto offset = static_cast<off_t>(index(kBlockNumberOffset, kWordBytes) * kNodeBytes);
   if (::pwrite(fd, index.page->data(), kNodeBytes, offset) != std::ssize(*index.page) ||
       ::fdatasync(fd) != 0)
     return fail_errno(errno, "write the space map");
   return {};
 }
 
-// The index of the data space map is a B-tree.
+// The index of the data space map is a B-tree, so its rightmost entry refers to the last bitmap.
 Status correct_data_space_map(int fd, std::uint64_t block) {
   for (int depth = 0; depth < kDeepestTree; ++depth) {
     ThinBlock node;
     if (!node.read(fd, block) || !node.is_intact(ThinBlock::kNode)) break;
-    const bool is_leaf = node(4, 4) == 2;
+    const bool is_leaf = node.is_leaf();
     const std::size_t value_bytes = is_leaf ? kIndexEntryBytes : kWordBytes;
-    const std::uint64_t count = node(16, 4);
-    const std::uint64_t end = kNodeHeaderBytes + (node(20, 4) * kWordBytes) + (count * value_bytes);
-    if (count == 0 || node(24, 4) != value_bytes || end > kNodeBytes) break;
+    const std::uint64_t count = node.entry_count();
+    const std::uint64_t end =
+        kNodeHeaderBytes + (node.max_entries() * kWordBytes) + (count * value_bytes);
+    if (count == 0 || node.bytes_per_value() != value_bytes || end > kNodeBytes) break;
     if (is_leaf) return recount(fd, node, ThinBlock::kNode, end - value_bytes);
     block = node(end - value_bytes, kWordBytes);
   }
@@ -82,11 +93,11 @@ Status correct_data_space_map(int fd, std::uint64_t block) {
 bool ThinBlock::read(int fd, std::uint64_t block) {  // NOLINT(*-const): it changes the page
   return ::pread(fd, page->data(), kNodeBytes, static_cast<off_t>(block * kNodeBytes)) ==
              std::ssize(*page) &&
-         (*this)(8, 8) == block;
+         (*this)(kBlockNumberOffset, kWordBytes) == block;
 }
 
 bool ThinBlock::is_intact(std::uint32_t kind) const {
-  return (*this)(0, 4) == checksum(*this, kind);
+  return (*this)(kBlockChecksumOffset, kHalfWordBytes) == checksum(*this, kind);
 }
 
 Status correct_space_maps(int fd) {

@@ -13,17 +13,21 @@ inline constexpr std::size_t kNodeBytes = 4096;
 inline constexpr std::size_t kNodeHeaderBytes = 32;
 // The size of a key, and of the number of a block.
 inline constexpr std::size_t kWordBytes = 8;
+// The size of a 32-bit field, such as a checksum or a count.
+inline constexpr std::size_t kHalfWordBytes = 4;
+// Readers treat a deeper tree as damaged, so that a cycle of nodes cannot keep them busy forever.
 inline constexpr int kDeepestTree = 8;
 
 // The superblock, a node of a B-tree, or a bitmap or the index of a space map.
 struct ThinBlock {
-  // What the kernel adds to the checksum of each kind.
+  // The kernel combines the checksum of each kind of block with one of these values by XOR.
   static constexpr std::uint32_t kNode = 121107;
   static constexpr std::uint32_t kSuperblock = 160774;
   static constexpr std::uint32_t kBitmap = 240779;
   static constexpr std::uint32_t kIndex = 160478;
 
-  // The alignment permits direct IO. The address sanitizer of g++ does not keep it on the stack.
+  // Direct IO needs an aligned buffer. The page is on the heap, because the address sanitizer of
+  // g++ does not preserve this alignment on the stack.
   struct alignas(kNodeBytes) Page : std::array<char, kNodeBytes> {};
   std::unique_ptr<Page> page = std::make_unique<Page>();
 
@@ -32,6 +36,25 @@ struct ThinBlock {
     std::uint64_t value = 0;
     while (size-- > 0) value = (value << 8U) | static_cast<unsigned char>((*page)[at + size]);
     return value;
+  }
+
+  // The fields of struct node_header in dm-btree-internal.h. Only a node of a B-tree has them.
+  [[nodiscard]] bool is_leaf() const {
+    constexpr std::size_t kFlagsOffset = 4;
+    constexpr std::uint64_t kLeafNodeFlag = 2;
+    return (*this)(kFlagsOffset, kHalfWordBytes) == kLeafNodeFlag;
+  }
+  [[nodiscard]] std::uint64_t entry_count() const {
+    constexpr std::size_t kEntryCountOffset = 16;
+    return (*this)(kEntryCountOffset, kHalfWordBytes);
+  }
+  [[nodiscard]] std::uint64_t max_entries() const {
+    constexpr std::size_t kMaxEntriesOffset = 20;
+    return (*this)(kMaxEntriesOffset, kHalfWordBytes);
+  }
+  [[nodiscard]] std::uint64_t bytes_per_value() const {
+    constexpr std::size_t kValueSizeOffset = 24;
+    return (*this)(kValueSizeOffset, kHalfWordBytes);
   }
 
   // Returns false after an IO error, or if the content belongs to another block.

@@ -17,15 +17,19 @@
 namespace lvmd::metadata {
 namespace {
 
-// Offsets in struct thin_disk_superblock.
+// Byte offsets in struct thin_disk_superblock.
 constexpr std::size_t kVersion = 40;
 constexpr std::size_t kTransactionId = 48;
 constexpr std::size_t kMappingRoot = 320;
 constexpr std::size_t kDetailsRoot = 328;
 constexpr std::size_t kChunkSectors = 336;
-// The details of a volume begin with the number of its chunks.
+// The newest version of the format that this reader understands (THIN_VERSION).
+constexpr std::uint64_t kNewestThinVersion = 2;
+constexpr std::uint64_t kThinSectorBytes = 512;
+// The size of struct disk_device_details, which begins with the number of the volume's chunks.
 constexpr std::size_t kDetailsBytes = 24;
-// A mapping has the chunk in its upper bits, and the number of earlier snapshots in these.
+// The upper bits of a mapping are the chunk of the pool. The lower 24 bits are its time, which is
+// the number of snapshots that the pool had taken when it made the mapping.
 constexpr unsigned kTimeBits = 24;
 constexpr std::uint64_t kTimeMask = (1U << kTimeBits) - 1;
 
@@ -35,7 +39,8 @@ struct BtreeNode {
   std::vector<std::pair<std::uint64_t, std::uint64_t>> entries;
 };
 
-// Orders commits by their likely age.
+// Orders commits by their likely age. It compares the latest time of any mapping, then the number
+// of mappings with that time, and then the number of all mappings.
 struct Recency {
   std::uint64_t time = 0;
   std::uint64_t chunks_of_time = 0;
@@ -60,14 +65,13 @@ class ThinTrees {
   [[nodiscard]] bool walk(std::uint64_t block, std::size_t value_bytes, const Visitor& visit,
                           int depth = 0) const {
     const auto node = read(block, value_bytes);
+    if (!node || depth >= kDeepestTree) return false;
     // Only a root can be empty.
-    return node && depth < kDeepestTree && (depth == 0 || !node->entries.empty()) &&
-           std::ranges::all_of(
-               node->entries,
-               [&](const auto& entry) {
-                 return node->is_leaf ? visit(entry.first, entry.second)
-                                      : walk(entry.second, value_bytes, visit, depth + 1);
-               });
+    if (depth != 0 && node->entries.empty()) return false;
+    return std::ranges::all_of(node->entries, [&](const auto& entry) {
+      return node->is_leaf ? visit(entry.first, entry.second)
+                           : walk(entry.second, value_bytes, visit, depth + 1);
+    });
   }
 
   [[nodiscard]] std::optional<std::uint64_t> look_up(std::uint64_t block, std::size_t value_bytes,
@@ -99,7 +103,7 @@ class ThinTrees {
     return values;
   }
 
-  // Describes the mappings below a node that can be read.
+  // Describes the readable mappings below a node.
   struct Mappings {
     Recency recency{};
     std::uint64_t first = 0;
@@ -155,12 +159,13 @@ class ThinTrees {
       for (const std::uint64_t block : level) {
         const auto node = read(block, kWordBytes);
         if (node && node->is_leaf && children.empty()) return level;
-        if (!node || node->is_leaf || node->entries.empty() || children.size() > kMostNodes)
-          return std::nullopt;
+        const bool has_children = node && !node->is_leaf && !node->entries.empty();
+        if (!has_children || children.size() > kMostNodes) return std::nullopt;
         for (const auto& [key, child] : node->entries) children.push_back(child);
       }
       level = children;
-      // A tree has each node once. Otherwise a few blocks could cause millions of reads.
+      // An intact tree refers to each node once. Without this check, a few damaged blocks could
+      // cause millions of reads.
       std::ranges::sort(children);
       if (std::ranges::adjacent_find(children) != children.end()) break;
     }
@@ -169,19 +174,20 @@ class ThinTrees {
 
   [[nodiscard]] std::optional<BtreeNode> read(std::uint64_t block,
                                               std::size_t leaf_value_bytes) const {
-    ThinBlock number;
-    if (!number.read(fd_, block)) return std::nullopt;
-    BtreeNode node{.is_leaf = number(4, 4) == 2, .entries = {}};
-    const std::uint64_t count = number(16, 4);
-    const std::uint64_t capacity = number(20, 4);
+    ThinBlock on_disk;
+    if (!on_disk.read(fd_, block)) return std::nullopt;
+    BtreeNode node{.is_leaf = on_disk.is_leaf(), .entries = {}};
+    const std::uint64_t count = on_disk.entry_count();
+    const std::uint64_t capacity = on_disk.max_entries();
     const std::size_t value_bytes = node.is_leaf ? leaf_value_bytes : kWordBytes;
-    const std::uint64_t values = kNodeHeaderBytes + (capacity * kWordBytes);
-    if (number(24, 4) != value_bytes || count > capacity ||
-        values + (capacity * value_bytes) > kNodeBytes || !number.is_intact(ThinBlock::kNode))
-      return std::nullopt;
+    // The header is followed by room for `capacity` keys, and then by the values.
+    const std::uint64_t values_offset = kNodeHeaderBytes + (capacity * kWordBytes);
+    const bool has_valid_layout = on_disk.bytes_per_value() == value_bytes && count <= capacity &&
+                                  values_offset + (capacity * value_bytes) <= kNodeBytes;
+    if (!has_valid_layout || !on_disk.is_intact(ThinBlock::kNode)) return std::nullopt;
     for (std::size_t i = 0; i < count; ++i)
-      node.entries.emplace_back(number(kNodeHeaderBytes + (i * kWordBytes), kWordBytes),
-                                number(values + (i * value_bytes), kWordBytes));
+      node.entries.emplace_back(on_disk(kNodeHeaderBytes + (i * kWordBytes), kWordBytes),
+                                on_disk(values_offset + (i * value_bytes), kWordBytes));
     return node;
   }
 
@@ -220,17 +226,20 @@ struct ThinVolume {
 
 // Reads the last commit of a pool that may be in use.
 std::optional<ThinVolume> find_thin_volume(int fd, const ThinTrees& trees, std::uint64_t thin_id) {
-  for (int attempt = 0; attempt < 1000; ++attempt) {
+  // A commit during an attempt invalidates what that attempt has read.
+  constexpr int kMostSuperblockReads = 1000;
+  for (int attempt = 0; attempt < kMostSuperblockReads; ++attempt) {
     ThinBlock superblock;
     if (!superblock.read(fd, 0)) break;
     if (!superblock.is_intact(ThinBlock::kSuperblock)) continue;
-    const auto root = trees.look_up(superblock(kMappingRoot, 8), kWordBytes, thin_id);
-    const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, thin_id);
-    // The kernel reuses the nodes of a commit only after the next one. It never reuses those below
-    // the root of a volume that does not change.
+    const auto root = trees.look_up(superblock(kMappingRoot, kWordBytes), kWordBytes, thin_id);
+    const auto chunks = trees.look_up(superblock(kDetailsRoot, kWordBytes), kDetailsBytes, thin_id);
+    // The kernel reuses the nodes of a commit only after the next commit, so the results are valid
+    // if the superblock is unchanged. The nodes below the root of a volume stay valid for as long
+    // as that volume does not change.
     if (ThinBlock again; !again.read(fd, 0) || *again.page != *superblock.page) continue;
-    if (!root || !chunks || superblock(kVersion, 4) > 2) break;
-    return ThinVolume{*root, *chunks, superblock(kChunkSectors, 4) * 512};
+    if (!root || !chunks || superblock(kVersion, kHalfWordBytes) > kNewestThinVersion) break;
+    return ThinVolume{*root, *chunks, superblock(kChunkSectors, kHalfWordBytes) * kThinSectorBytes};
   }
   return std::nullopt;
 }
@@ -264,7 +273,8 @@ class UnsharedMappings {
     if (entry_ == leaf_.entries.size()) return;
     chunk = leaf_.entries[entry_].first;
     data = leaf_.entries[entry_++].second >> kTimeBits;
-    is_damaged = is_damaged || chunk == kEnd || (previous != kEnd && chunk <= previous);
+    const bool is_out_of_order = previous != kEnd && chunk <= previous;
+    if (chunk == kEnd || is_out_of_order) is_damaged = true;
   }
 
   // The chunk of the volume, or kEnd, and the chunk of the pool that holds it.
@@ -282,7 +292,8 @@ class UnsharedMappings {
 
 // The state of a pool's volumes at one time.
 struct ThinCommit {
-  // The root of the mappings of each volume, by its thin id. A volume without one has none.
+  // The root of the mappings of each volume, by its thin id. A volume without a root has no
+  // mappings.
   std::map<std::uint64_t, std::uint64_t> roots{};
   std::set<std::uint64_t> damaged{};
   bool lacks_details = false;
@@ -296,10 +307,11 @@ std::optional<ThinCommit> last_commit(int fd, ThinTrees& trees, const ThinPoolFa
     return pool.thin_ids.empty() ? std::optional{ThinCommit{}} : std::nullopt;
   ThinCommit commit;
   for (const std::uint64_t id : pool.thin_ids) {
-    const auto root = trees.look_up(superblock(kMappingRoot, 8), kWordBytes, id);
+    const auto root = trees.look_up(superblock(kMappingRoot, kWordBytes), kWordBytes, id);
     const auto mappings = root ? trees.summarize(*root) : ThinTrees::Mappings{};
-    // The details can be damaged without a loss. If they are not, they reveal a lost write.
-    const auto chunks = trees.look_up(superblock(kDetailsRoot, 8), kDetailsBytes, id);
+    // Damaged details do not mean that data is lost. If the details are readable, a different
+    // number of chunks reveals a lost write.
+    const auto chunks = trees.look_up(superblock(kDetailsRoot, kWordBytes), kDetailsBytes, id);
     if (root) commit.roots[id] = *root;
     if (!chunks) commit.lacks_details = true;
     if (!mappings.is_complete || (chunks && *chunks != mappings.recency.chunks))
@@ -340,11 +352,12 @@ std::optional<ThinCommit> newest_commit(int fd, ThinTrees& trees, const ThinPool
 
 std::optional<ThinCommit> choose_commit(int fd, ThinTrees& trees, const ThinPoolFacts& pool,
                                         CommitChoice choice) {
-  const auto last = last_commit(fd, trees, pool);
-  return last || choice == CommitChoice::kOnlyLast ? last : newest_commit(fd, trees, pool);
+  auto last = last_commit(fd, trees, pool);
+  if (!last && choice != CommitChoice::kOnlyLast) return newest_commit(fd, trees, pool);
+  return last;
 }
 
-// Returns the number of chunks.
+// Writes the mappings below `root` as ranges of adjacent chunks, and returns the number of chunks.
 std::uint64_t write_mappings(ThinTrees& trees, std::uint64_t root, std::ostream& xml) {
   std::uint64_t first = 0;
   std::uint64_t mapping = 0;
@@ -384,7 +397,9 @@ Status visit_thin_chunks(int fd, std::uint64_t thin_id,
   const bool is_intact =
       trees.walk(volume->root, kWordBytes, [&](std::uint64_t chunk, std::uint64_t /*mapping*/) {
         ++count;
-        return chunk >= std::exchange(next, chunk + 1) && volume->can_have(chunk) &&
+        const bool ascends = chunk >= next;
+        next = chunk + 1;
+        return ascends && volume->can_have(chunk) &&
                visit(chunk * volume->chunk_bytes, volume->chunk_bytes);
       });
   return is_intact && count == volume->chunks ? Status{} : unreadable_mappings(thin_id);
@@ -405,9 +420,9 @@ Status visit_thin_changes(int fd, std::uint64_t base_id, std::uint64_t thin_id,
     const std::uint64_t chunk = std::min(before.chunk, after.chunk);
     if (chunk == UnsharedMappings::kEnd) return {};
     if (!volume->can_have(chunk)) break;
-    if ((before.chunk != after.chunk || before.data != after.data) &&
-        !visit(chunk * volume->chunk_bytes, volume->chunk_bytes, after.chunk == chunk))
-      break;
+    const bool differs = before.chunk != after.chunk || before.data != after.data;
+    const bool is_mapped = after.chunk == chunk;
+    if (differs && !visit(chunk * volume->chunk_bytes, volume->chunk_bytes, is_mapped)) break;
     if (before.chunk == chunk) before.advance();
     if (after.chunk == chunk) after.advance();
   }
@@ -423,7 +438,7 @@ std::optional<std::set<std::uint64_t>> find_damaged_volumes(int fd, const ThinPo
 bool is_of_other_transaction(int fd, const ThinPoolFacts& pool) {
   ThinBlock superblock;
   if (!superblock.read(fd, 0) || !superblock.is_intact(ThinBlock::kSuperblock)) return false;
-  // LVM records a transaction before it sends its messages to the kernel.
+  // LVM records a transaction before it sends its messages to the kernel, so it can be one ahead.
   const std::uint64_t id = superblock(kTransactionId, kWordBytes);
   return id != pool.transaction_id && id + 1 != pool.transaction_id;
 }
@@ -458,8 +473,8 @@ Status recover_thin_metadata(int fd, const ThinPoolFacts& pool, CommitChoice cho
   const auto commit = choose_commit(fd, trees, pool, choice);
   if (!commit)
     return fail(Code::kNotFound, "the metadata has no intact commit with the volumes of the pool");
-  // As after a snapshot of each volume, the kernel takes all chunks for shared. That is always
-  // safe.
+  // Each volume gets a snapshot time that is later than all mappings. The kernel then treats every
+  // chunk as shared and copies it before a write, which is always safe.
   std::uint64_t time = 1;
   for (const auto& [id, root] : commit->roots)
     time = std::max(time, trees.summarize(root).recency.time + 1);

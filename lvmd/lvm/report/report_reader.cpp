@@ -176,16 +176,14 @@ model::LvRole role_of(bool hidden, const std::vector<std::string>& roles,
   return has(roles, "thicksnapshot") ? model::LvRole::kCowSnapshot : model::LvRole::kPlain;
 }
 
-// The fifth and sixth characters of lv_attr are the state in device-mapper, see lvs(8).
-model::DeviceState device_state(std::uint32_t major, std::uint32_t minor, std::string_view attr) {
-  const char state = attr[4];
+model::DeviceState device_state(std::uint32_t major, std::uint32_t minor, model::LvAttr flags) {
   return {.major = major,
           .minor = minor,
-          .open_count = attr[5] == 'o' ? 1 : 0,
-          .suspended = state == 's' || state == 'S' || state == 'M' || state == 'C',
-          .read_only = attr[1] == 'r' || attr[1] == 'R',
-          .live_table = state != 'd' && state != 'i',
-          .inactive_table = state == 'i'};
+          .open_count = flags.is_open() ? 1 : 0,
+          .suspended = flags.is_suspended(),
+          .read_only = flags.is_device_read_only(),
+          .live_table = !flags.lacks_live_table(),
+          .inactive_table = flags.has_only_inactive_table()};
 }
 
 Result<model::LogicalVolume> parse_lv(const ReportRow& row, std::string_view vg_name,
@@ -215,12 +213,12 @@ Result<model::LogicalVolume> parse_lv(const ReportRow& row, std::string_view vg_
   const auto minor = read.unwrap(row.device_number("lv_kernel_minor"));
   const auto data = read.unwrap(row.percent("data_percent"));
   const auto metadata = read.unwrap(row.percent("metadata_percent"));
-  if (lv.attr.size() < 10)
+  if (!lv.flags().is_complete())
     return fail(Code::kInternal, "LVM's report has an invalid lv_attr \"{}\" for {}", lv.attr,
                 lv.name);
-  lv.writable = lv.attr[1] != 'r';
-  lv.partial = lv.attr[8] == 'p';
-  if (major && minor) lv.device = device_state(*major, *minor, lv.attr);
+  lv.writable = lv.flags().is_writable();
+  lv.partial = lv.flags().is_partial();
+  if (major && minor) lv.device = device_state(*major, *minor, lv.flags());
   if (lv.role == model::LvRole::kThinPool && data && metadata)
     lv.usage = model::PoolUsage{.data_percent = *data, .metadata_percent = *metadata};
   return read.finish(std::move(lv));

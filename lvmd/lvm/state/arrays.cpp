@@ -72,21 +72,28 @@ Array::Action action_of(const std::string& text) {
   return text == "resync" ? Array::Action::kResync : Array::Action::kIdle;
 }
 
-// Each line has the state, the id, the inherited sectors, the serial number and the paths.
+// Parses the result of write_record(), which has one line for each member.
 std::vector<ArrayMember> parse_record(const std::string& text) {
+  constexpr std::size_t kStateColumn = 0;
+  constexpr std::size_t kIdColumn = 1;
+  constexpr std::size_t kInheritedSectorsColumn = 2;
+  constexpr std::size_t kSerialColumn = 3;
+  constexpr std::size_t kFirstPathColumn = 4;
   std::vector<ArrayMember> members;
   for (const std::string& line : split(text)) {
     const std::vector<std::string> fields = split(line, '\t');
-    if (fields.size() < 5) continue;
+    if (fields.size() <= kFirstPathColumn) continue;
     using enum ArrayMember::State;
     ArrayMember::State state = kRemoved;
     for (const ArrayMember::State each : {kInSync, kRebuilding, kSpare, kFailed, kMissing})
-      if (fields[0] == to_string(each)) state = each;
-    members.push_back({.id = fields[1],
-                       .state = state,
-                       .serial = fields[3],
-                       .paths = {fields.begin() + 4, fields.end()},
-                       .inherited_sectors = parse_number<std::uint64_t>(fields[2]).value_or(0)});
+      if (fields[kStateColumn] == to_string(each)) state = each;
+    members.push_back(
+        {.id = fields[kIdColumn],
+         .state = state,
+         .serial = fields[kSerialColumn],
+         .paths = {fields.begin() + kFirstPathColumn, fields.end()},
+         .inherited_sectors =
+             parse_number<std::uint64_t>(fields[kInheritedSectorsColumn]).value_or(0)});
   }
   return members;
 }
@@ -172,7 +179,8 @@ Status record_current_member(const Array& array, const std::string& member_id) {
 }
 
 Result<Superblock> read_superblock(const std::string& device, const std::string& version) {
-  // md(4) has the places of the three versions.
+  // According to md(4), the superblock of version 1.1 is at the start of the device, that of 1.2 is
+  // 4 KiB after the start, and that of 1.0 is at least 8 KiB before the end, aligned to 4 KiB.
   std::uint64_t offset = version == "1.2" ? kSuperblockBytes : 0;
   const std::uint64_t size =
       number_in(directory_of(device_number_of(device)) / "size") * model::kSectorSize;
@@ -184,6 +192,7 @@ Result<Superblock> read_superblock(const std::string& device, const std::string&
   std::memcpy(&header, bytes.data(), sizeof header);
   if (le32toh(header.magic) != MD_SB_MAGIC || le32toh(header.major_version) != 1)
     return Superblock{};
+  // The header is followed by the role of each device: its slot, or a mark such as spare or faulty.
   std::array<std::uint16_t, (kSuperblockBytes - sizeof header) / 2> roles{};
   std::memcpy(roles.data(), &bytes[sizeof header], sizeof roles);
   std::set<std::uint16_t> filled_slots;

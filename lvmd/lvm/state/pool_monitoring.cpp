@@ -9,6 +9,7 @@
 #include "lib/base/run_program.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/model/device_filter.hpp"
+#include "lvmd/model/lvm_messages.hpp"
 
 namespace lvmd::state {
 
@@ -51,7 +52,7 @@ std::vector<std::string> parse_monitoring(std::string_view printed) {
     constexpr std::string_view kActive = "active ";
     const std::size_t begin = line.find_first_not_of(' ');
     if (begin == std::string_view::npos || !line.substr(begin).starts_with(kActive)) continue;
-    if (!line.contains(" not monitored")) continue;
+    if (!model::reports_unmonitored(line)) continue;
     const std::size_t name = line.find_first_not_of(' ', begin + kActive.size());
     if (name == std::string_view::npos) continue;
     pools.emplace_back(line.substr(name, line.find(' ', name) - name));

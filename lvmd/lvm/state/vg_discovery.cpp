@@ -19,6 +19,7 @@
 #include "lvmd/lvm/state/group_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/model/device_filter.hpp"
+#include "lvmd/model/lvm_messages.hpp"
 
 namespace lvmd::state {
 namespace {
@@ -233,7 +234,7 @@ Result<model::VgAccess> VgDiscovery::query(std::chrono::milliseconds limit) {
                    volume_group_, fmt::join(hidden_, ", "));
   else if (const Status shown = host ? check_not_hidden(*host) : Status{}; !shown)
     error = shown.error();
-  else if (recorded_ && printed.error().message.contains("not found"))
+  else if (recorded_ && model::reports_absent_group(printed.error().message))
     error.message +=
         ". Its disks are missing: attach them again, or run `lvmctl disk list` and `lvmctl disk "
         "replace OLD NEW`";

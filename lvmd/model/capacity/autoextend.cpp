@@ -58,7 +58,9 @@ Bytes needed_for_repair(const VolumeGroup& group) {
 double metadata_threshold(const Autoextend& settings) {
   // Empty metadata already occupies a tenth of a small metadata space. From 75 % on, LVM may refuse
   // new volumes.
-  return std::clamp(settings.threshold_percent, 25.0, 70.0);
+  constexpr double kLowestPercent = 25;
+  constexpr double kHighestPercent = 70;
+  return std::clamp(settings.threshold_percent, kLowestPercent, kHighestPercent);
 }
 
 PoolExtension next_extension(const VolumeGroup& group, const ThinPoolTarget& target) {

@@ -130,13 +130,14 @@ Bytes size_by(decltype(guaranteed_extents_per_area)& rows, const VolumeGroup& gr
     return std::ranges::none_of(group.physical_volumes,
                                 [&](const auto& pv) { return is_called(pv, path); });
   };
+  const auto is_listed = [&](const PhysicalVolume& pv) {
+    return std::ranges::any_of(layout.devices,
+                               [&](const auto& path) { return is_called(pv, path); });
+  };
   const bool all = layout.devices.empty() || std::ranges::any_of(layout.devices, is_unknown);
   std::vector<FreeAreas> pvs;
   for (const PhysicalVolume& pv : group.physical_volumes)
-    if (is_usable(pv) && (all || std::ranges::any_of(layout.devices, [&](const auto& path) {
-                            return is_called(pv, path);
-                          })))
-      pvs.push_back(free_areas_of(pv));
+    if (is_usable(pv) && (all || is_listed(pv))) pvs.push_back(free_areas_of(pv));
   return to_bytes({rows(pvs, layout, group.extent_size) * layout.stripes}, group.extent_size);
 }
 

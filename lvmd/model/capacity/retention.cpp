@@ -19,8 +19,11 @@ namespace {
 
 using std::chrono::seconds;
 
-// From this usage on, a pool does not wait for the discard of one volume before it gets the next.
+// Below this usage of a pool, lvmd releases its next kept volume only after the previous one has
+// been erased. From this usage on, lvmd does not wait.
 constexpr double kUrgentPercent = 90;
+// Volumes that are already overdue when lvmd first sees them expire one at a time, at this
+// interval, so that a wrong clock does not release all of them at once [P-KEEP-5].
 constexpr seconds kOverdueInterval = std::chrono::minutes{10};
 
 std::string_view pool_of(const DeviceClass& device_class) {
@@ -58,14 +61,16 @@ bool needs_relief(const VolumeGroup& group, const DeviceClass* device_class,
   const ThinPoolTarget target =
       device_class != nullptr ? *device_class->thin_pool : ThinPoolTarget{};
   const Autoextend growth = target.autoextend.value_or(Autoextend{});
-  if (data < growth.threshold_percent && metadata < metadata_threshold(growth) &&
-      data < target.data_high_water_percent.value_or(100) &&
-      metadata < target.metadata_high_water_percent.value_or(100))
-    return false;
-  return std::max(data, metadata) >= kUrgentPercent ||
-         std::ranges::none_of(group.logical_volumes, [&pool](const LogicalVolume& lv) {
-           return lv.pool == pool.name && erasure_of(lv);
-         });
+  const bool is_below_thresholds =
+      data < growth.threshold_percent && metadata < metadata_threshold(growth);
+  const bool is_below_high_water = data < target.data_high_water_percent.value_or(100) &&
+                                   metadata < target.metadata_high_water_percent.value_or(100);
+  if (is_below_thresholds && is_below_high_water) return false;
+  if (std::max(data, metadata) >= kUrgentPercent) return true;
+  // An erasure that is in progress may free enough space.
+  return std::ranges::none_of(group.logical_volumes, [&pool](const LogicalVolume& lv) {
+    return lv.pool == pool.name && erasure_of(lv);
+  });
 }
 
 bool keeps_a_pool_from_growing(const VolumeGroup& group, const ClassCatalog& catalog) {
@@ -75,6 +80,7 @@ bool keeps_a_pool_from_growing(const VolumeGroup& group, const ClassCatalog& cat
   });
 }
 
+// True if less than a fifth of the group will be free when its erasures have ended.
 bool is_short_of_space(const VolumeGroup& group) {
   return 5 * after_erasures(group).free().value < group.size().value;
 }
@@ -115,16 +121,21 @@ RemovalRecord removal_of(const LogicalVolume& lv) {
 
 bool is_worth_keeping(const VolumeGroup& group, const LogicalVolume& lv) {
   const auto has = [&lv](std::string_view key) { return find_value(lv.tags, key).has_value(); };
+  const bool was_created_read_only =
+      creation_of(lv.tags).value_or(CreationRecord{}).access_type == "ro";
+  // A clone that a move has sealed is also read-only and has an origin, but it is not a snapshot.
+  const bool looks_like_snapshot = !lv.origin.empty() && !lv.writable && !has(kSealedKey);
   const bool is_snapshot = lv.role == LvRole::kCowSnapshot || has(kRoundKey) ||
-                           creation_of(lv.tags).value_or(CreationRecord{}).access_type == "ro" ||
-                           (!lv.origin.empty() && !lv.writable && !has(kSealedKey));
+                           was_created_read_only || looks_like_snapshot;
   const bool is_unfinished = restore_begun(lv.tags) && !has(kAcceptedKey);
-  // The next volume of the class may need the same cache.
+  // A cached volume is not kept, because the next volume of the class may need the same cache.
   if (is_snapshot || is_unfinished || lv.segment_type.contains("cache")) return false;
-  // The metadata of each snapshot has the name of its origin, which may become longer.
+  // The metadata of each snapshot has the name of its origin, which may become longer. The name of
+  // a kept volume has the form of a UUID.
+  constexpr std::uint64_t kKeptNameBytes = 36;
   const auto snapshots = std::ranges::count(group.logical_volumes, lv.name, &LogicalVolume::origin);
   const Bytes increase{max_metadata_bytes({}, 1).value +
-                       (36 * static_cast<std::uint64_t>(snapshots))};
+                       (kKeptNameBytes * static_cast<std::uint64_t>(snapshots))};
   return lv.disk_access < DiskAccess::kStale && check_complete(group) &&
          check_metadata_space(group, increase);
 }
@@ -150,8 +161,9 @@ VolumeGroup after_releases(VolumeGroup group) { return without(std::move(group),
 
 bool offers_removed_space(const VolumeGroup& group, const DeviceClass& device_class) {
   return std::ranges::any_of(group.logical_volumes, [&](const LogicalVolume& lv) {
-    return (device_class.keep_removed != seconds{0} ? is_removed(lv) : is_kept_or_released(lv)) &&
-           lv.pool == pool_of(device_class);
+    const bool class_keeps_volumes = device_class.keep_removed != seconds{0};
+    const bool is_offered = class_keeps_volumes ? is_removed(lv) : is_kept_or_released(lv);
+    return is_offered && lv.pool == pool_of(device_class);
   });
 }
 
@@ -173,7 +185,8 @@ std::optional<Release> next_release(const VolumeGroup& group, const ClassCatalog
     if (pool.role == LvRole::kThinPool && oldest_in(pool.name) != nullptr &&
         needs_relief(group, class_with_pool(catalog, group, pool.name), pool))
       return Release{oldest_in(pool.name), "its thin pool has reached its threshold"};
-  // After a commit without a disk, that disk needs an administrator. Only writers are worth that.
+  // If LVM commits while a disk is missing, an administrator must later reattach that disk. Only a
+  // filling pool, whose writers would fail, justifies that.
   if (!check_complete(group)) return std::nullopt;
   for (const LogicalVolume* const lv : kept)
     if (is_marked_for_release(*lv)) return Release{lv, "the removal of a disk needs its space"};
@@ -206,8 +219,9 @@ void Expiry::observe(const VolumeGroup& group, Now now) {
       deadlines_.insert(*same);
       continue;
     }
-    const seconds left =
-        record.until > now.wall ? record.until - now.wall : ++overdue * kOverdueInterval;
+    const bool is_overdue = record.until <= now.wall;
+    if (is_overdue) ++overdue;
+    const seconds left = is_overdue ? overdue * kOverdueInterval : record.until - now.wall;
     deadlines_[lv.id] = {.until = record.until,
                          .earliest = now.steady + left,
                          .latest = now.steady + (record.until - record.at)};
@@ -216,10 +230,10 @@ void Expiry::observe(const VolumeGroup& group, Now now) {
 
 std::set<std::string> Expiry::expired(Now now) const {
   std::set<std::string> ids;
-  for (const auto& [id, deadline] : deadlines_)
-    if (now.steady >= deadline.latest ||
-        (now.steady >= deadline.earliest && now.wall >= deadline.until))
-      ids.insert(id);
+  for (const auto& [id, deadline] : deadlines_) {
+    const bool both_clocks_agree = now.steady >= deadline.earliest && now.wall >= deadline.until;
+    if (now.steady >= deadline.latest || both_clocks_agree) ids.insert(id);
+  }
   return ids;
 }
 

@@ -77,7 +77,8 @@ struct Release {
                                                   const ClassCatalog& catalog,
                                                   const Circumstances& circumstances);
 
-// Tells whose time has ended, and distrusts the wall clock [P-KEEP-5].
+// Decides which kept volumes have expired. It also uses the steady clock, because the wall clock
+// can jump [P-KEEP-5].
 class Expiry {
  public:
   struct Now {

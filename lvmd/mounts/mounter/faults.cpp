@@ -77,7 +77,8 @@ Status recover_volume(const internal::VolumeDevice& device,
   if (dm_uuid_of(lv) != device.uuid()) return {};
   if (!kubelet.path.empty()) RETURN_IF_ERROR(unstage_if_stopped(device, lv, kubelet));
   if (!device.reconnects()) return {};
-  // udev opens a volume briefly.
+  // The worker reconnects only a closed volume. An open one gets a short wait too, because udev may
+  // have opened it briefly.
   constexpr std::chrono::seconds kOpenTimeout{2};
   for (const auto begin = std::chrono::steady_clock::now();;
        std::this_thread::sleep_for(kReconnectInterval)) {
@@ -104,7 +105,7 @@ void thaw_if_abandoned(const filesystem::MountPoint& point, int mount) {
   if (!control) return;
   const auto lv = control->number_of(model::dm_device_name(volume->volume_group, volume->volume))
                       .value_or(std::nullopt);
-  // lvmd-flusher records its own freeze there.
+  // lvmd-flusher records its freeze in this file, and such a freeze is not abandoned.
   if (!lv || !read_text(fmt::format("/run/lvmd/{}.flushes/{}", volume->volume_group, *lv)).empty())
     return;
   // LVM freezes a volume that it suspends.

@@ -39,25 +39,34 @@ Status repair_open(const internal::VolumeDevice& device, bool may_discard) {
 }
 
 Status repair_volume(const std::vector<std::string>& words) {
-  if (words.size() != 7)
+  // The positions of the arguments; see run_fsck().
+  constexpr std::size_t kGroupWord = 1;
+  constexpr std::size_t kNameWord = 2;
+  constexpr std::size_t kMajorWord = 3;
+  constexpr std::size_t kMinorWord = 4;
+  constexpr std::size_t kFsTypeWord = 5;
+  constexpr std::size_t kActionWord = 6;
+  if (words.size() != kActionWord + 1)
     return fail(Code::kInvalidArgument, "invalid arguments: only lvmctl starts this program");
-  // Ctrl-C ends only the tool, so that the key leaves the kernel.
+  // Ctrl-C must end only the repair tool. This process then still closes the mapping of an
+  // encrypted volume, which removes its key from the kernel.
   RETURN_IF_ERROR(block_signals({SIGTERM, SIGINT, SIGHUP}));
   ASSIGN_OR_RETURN(const auto passphrase, read_all(STDIN_FILENO, "the passphrase"));
   internal::VolumeDevice device;
-  device.set_volume_group(words[1]);
-  device.set_name(words[2]);
-  device.set_major(parse_number<std::uint32_t>(words[3]).value_or(0));
-  device.set_minor(parse_number<std::uint32_t>(words[4]).value_or(0));
-  device.set_recorded_fs_type(words[5]);
+  device.set_volume_group(words[kGroupWord]);
+  device.set_name(words[kNameWord]);
+  device.set_major(parse_number<std::uint32_t>(words[kMajorWord]).value_or(0));
+  device.set_minor(parse_number<std::uint32_t>(words[kMinorWord]).value_or(0));
+  device.set_recorded_fs_type(words[kFsTypeWord]);
   device.set_writable(true);
   device.set_adopted(true);
   device.set_encrypted(!passphrase.empty());
-  const Unthrottled unthrottled{model::VolumeName{words[1], words[2]}};
+  const Unthrottled unthrottled{model::VolumeName{words[kGroupWord], words[kNameWord]}};
   if (device.encrypted()) RETURN_IF_ERROR(unlock(device, passphrase, /*may_format=*/false));
-  const Status repaired =
-      words[6] == "unlock" ? Status{} : repair_open(device, words[6] == "discard");
-  const Status closed = close_mapping(words[1], words[2]);
+  const Status repaired = words[kActionWord] == "unlock"
+                              ? Status{}
+                              : repair_open(device, words[kActionWord] == "discard");
+  const Status closed = close_mapping(words[kGroupWord], words[kNameWord]);
   return repaired ? closed : repaired;
 }
 

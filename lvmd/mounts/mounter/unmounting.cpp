@@ -81,7 +81,8 @@ Failure busy(const ListedMount& below, const Numbers& numbers) {
 struct MountPointKind {
   bool is_file = false;
   bool is_removed = true;
-  // A pod's mount is a second one, so its unmount writes nothing.
+  // False for the mount of a pod. The staging mount keeps that file system mounted, so the unmount
+  // writes no cached data.
   bool is_flushed = true;
 };
 
@@ -117,7 +118,8 @@ Status record_lost_writes(const filesystem::MountPoint& point, int mount) {
   if (!volume) return {};
   const UniqueFd root{::openat(mount, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (root) {
-    // A kill during a long syncfs(2) would consume the error. These calls leave it alone.
+    // syncfs(2) reports a write error only once, so a kill during a long call would lose the error.
+    // The ioctls write the data first without consuming the error, which keeps syncfs(2) short.
     const UniqueFd device{
         ::open(fmt::format("/dev/dm-{}", point.device->minor).c_str(), O_RDONLY | O_CLOEXEC)};
     if (::ioctl(root.get(), BTRFS_IOC_SYNC, 0) != 0) ::ioctl(device.get(), BLKFLSBUF, 0);

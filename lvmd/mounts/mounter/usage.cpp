@@ -51,7 +51,8 @@ Status fill_in_errors(const ListedMount& mount, const OpenVolume& volume, int ro
                    type->errors({.directory = directory.get(), .volume = volume.device()}));
   for (const auto& [kind, count] : errors)
     if (count != 0) add_error(usage, kind, count);
-  // Only the mount is still "rw". btrfs does not count the errors of a full pool.
+  // A read-only file system whose mount is still "rw" was stopped by the kernel after an error.
+  // This is the only sign of a full pool on btrfs, which does not count those errors.
   if (usage.errors().empty() && usage.read_only() && mount.point.options.front() == "rw")
     add_error(usage, "forced_read_only", 1);
   return {};

@@ -63,7 +63,8 @@ void submit_block(const volumes::Backend& backend, MounterClient& mounters,
   if (device.mode() == internal::VolumeDevice::BLOCK) return mounters.submit(job, std::move(done));
   if (!device.encrypted())
     return record_and_submit_block(backend, mounters, job, device, std::move(done));
-  // The tag forbids a new LUKS header, so it follows the first one, when a pod gets the device.
+  // The tag of the volume mode forbids writing a new LUKS header. So the tag is not set during the
+  // staging, which writes the first header, but when a pod gets the device.
   if (job.has_stage()) return mounters.submit(job, std::move(done));
   // Without a passphrase, this job fails unless the volume is open.
   internal::MountJob check;

@@ -189,7 +189,8 @@ Status fill_in_device(const model::ClassCatalog& catalog, const volumes::ReadMod
     RETURN_IF_ERROR(check_passphrase(device, "new_passphrase", change.new_passphrase()));
   }
   // The device of a mount that is to be removed may not exist any more.
-  if (!mount.job.has_unmount() && (!mounts || !device.reconnects()))
+  const bool awaits_reconnection = mounts && device.reconnects();
+  if (!mount.job.has_unmount() && !awaits_reconnection)
     RETURN_IF_ERROR(volumes::check_accessible(device));
   device_of(mount.job).Swap(&device);
   return {};

@@ -19,13 +19,15 @@ namespace {
 using allocation::Map;
 using allocation::Range;
 
-// A record stands for at most this much reading, so that the progress stays visible.
+// The sender sends a record after it has read about this many bytes, so that the receiver can
+// report progress.
 constexpr std::uint64_t kLargestStep = std::uint64_t{64} << 20U;
 
 enum class RecordKind : std::uint8_t { kData = 1, kZeros = 2, kCheck = 3, kEnd = 4 };
 using RecordHeader = std::array<std::uint64_t, 5>;
 using HeaderBytes = std::array<char, sizeof(RecordHeader)>;
 
+// The alignment permits direct IO.
 struct alignas(4096) RunBuffer : std::array<char, kMaxRunBytes> {};
 
 // Unlike allocation::select(), this does not pass over the whole map.
@@ -94,13 +96,14 @@ class StreamSender {
   }
 
  private:
+  // Grows (`outward`) or shrinks each range to multiples of the alignment, within the volume.
   [[nodiscard]] Map aligned(const Map& map, bool outward) const {
     const std::uint64_t unit = stream_.alignment();
     Map result;
     for (const Range& range : overlapping(map, {0, size_})) {
       const std::uint64_t begin = (range.begin + (outward ? 0 : unit - 1)) / unit * unit;
-      const std::uint64_t end =
-          (range.end + (outward || range.end == size_ ? unit - 1 : 0)) / unit * unit;
+      const bool rounds_end_up = outward || range.end == size_;
+      const std::uint64_t end = (range.end + (rounds_end_up ? unit - 1 : 0)) / unit * unit;
       allocation::append(
           result, {std::max(begin, result.empty() ? 0 : result.back().end), std::min(end, size_)});
     }
@@ -119,9 +122,11 @@ class StreamSender {
   // All of `range` that is not in `data` is zeros.
   Status copy(Range range, const Map& data) {
     std::uint64_t sent = range.begin;
-    const auto send_zeros = [&](std::uint64_t until) {
-      return until > sent ? send(RecordKind::kZeros, {std::exchange(sent, until), until})
-                          : Status{};
+    const auto send_zeros = [&](std::uint64_t until) -> Status {
+      if (until <= sent) return {};
+      const Range zeros{sent, until};
+      sent = until;
+      return send(RecordKind::kZeros, zeros);
     };
     RETURN_IF_ERROR(for_each_piece(data, buffer_->size(), [&](Range piece) -> Status {
       const std::string_view bytes{buffer_->data(), piece.end - piece.begin};
@@ -148,7 +153,8 @@ class StreamSender {
     return send(RecordKind::kCheck, range, digest);
   }
 
-  // The holes are checked too.
+  // The checks cover all of `rest`, including its holes, so they also find data that only the copy
+  // has.
   Status check_all(Range rest, const Map& allocated) {
     std::uint64_t bytes = 0;
     const auto check_until = [&](std::uint64_t until) {
@@ -188,9 +194,7 @@ class StreamReceiver {
         return invalid("a record of an unknown kind");
       const auto kind = static_cast<RecordKind>(number);
       if (kind == RecordKind::kEnd) return skip_to(2 * size_);
-      if (offset >= size_ || length == 0 || length > size_ - offset || offset % kBlockSize != 0 ||
-          (length % kBlockSize != 0 && offset + length != size_))
-        return invalid("an invalid range");
+      if (!is_valid_range(offset, length)) return invalid("an invalid range");
       if (position_ == 0) RETURN_IF_ERROR(check_room(total));
       RETURN_IF_ERROR(skip_to(kind == RecordKind::kCheck ? size_ + offset : offset));
       RETURN_IF_ERROR(apply(kind, {offset, offset + length}));
@@ -207,6 +211,13 @@ class StreamReceiver {
   [[nodiscard]] bool is_full() const { return stream_.base().empty(); }
   [[nodiscard]] bool checks_all() const { return stream_.check() == v1::Stream::CHECK_ALL; }
 
+  [[nodiscard]] bool is_valid_range(std::uint64_t offset, std::uint64_t length) const {
+    if (offset >= size_ || length == 0 || length > size_ - offset) return false;
+    if (offset % kBlockSize != 0) return false;
+    // Only the last block of the volume can be incomplete.
+    return length % kBlockSize == 0 || offset + length == size_;
+  }
+
   // `total` includes the check, which reads the same data again.
   [[nodiscard]] Status check_room(std::uint64_t total) const {
     const std::uint64_t data = stream_.check() == v1::Stream::CHECK_NONE ? total : total / 2;
@@ -221,9 +232,11 @@ class StreamReceiver {
   // A gap in a full copy would keep the data of the volume's previous tenant.
   Status skip_to(std::uint64_t position) {
     if (position < position_) return invalid("ranges that do not ascend");
-    if (position > position_ &&
-        ((is_full() && position_ < size_) || (checks_all() && position > size_)))
-      return invalid("a gap");
+    if (position > position_) {
+      const bool skips_data = is_full() && position_ < size_;
+      const bool skips_check = checks_all() && position > size_;
+      if (skips_data || skips_check) return invalid("a gap");
+    }
     position_ = position;
     return {};
   }
@@ -237,11 +250,13 @@ class StreamReceiver {
     return end_.write(range.begin, bytes);
   }
 
-  // Reading the allocation takes time, so a difference does without it.
+  // A full copy skips the chunks that are not allocated, because they already read as zeros. An
+  // incremental stream zeroes the whole range, because reading the allocation takes time.
   Status zero(Range range) {
     if (!is_full()) return end_.zero(range);
     if (!before_) before_ = end_.allocated();
-    // The data before and after the range can allocate these chunks.
+    // The partial chunks at both ends are always zeroed, because writing the adjacent data can
+    // allocate them.
     const std::uint64_t unit = stream_.alignment();
     const std::uint64_t begin = std::min((range.begin + unit - 1) / unit * unit, range.end);
     const std::uint64_t end = std::max(range.end / unit * unit, begin);

@@ -16,6 +16,7 @@
 #include "lvmd/transfers/mover/restic.hpp"
 #include "lvmd/transfers/mover/restic_command.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
+#include "lvmd/transfers/mover/stream_task.hpp"
 #include "lvmd/transfers/mover/task.hpp"
 #include "lvmd/transfers/record/job.hpp"
 #include "lvmd/transfers/record/location.hpp"

@@ -17,6 +17,7 @@
 
 #include "lib/base/log.hpp"
 #include "lvmd/transfers/mover/creation_lock.hpp"
+#include "lvmd/transfers/mover/restic_errors.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
 #include "lvmd/transfers/mover/task.hpp"
 #include "lvmd/transfers/record/location.hpp"
@@ -151,7 +152,7 @@ StepResult<void> delete_backup(const Task& task) {
   // Without a snapshot, prune still removes data that an interrupted backup or deletion left.
   std::string kept;
   const auto on_error = [&kept](const ErrorLine& error) -> std::optional<TransferFailure> {
-    if (error.text.starts_with("unable to remove")) kept = error.text;
+    if (is_refused_removal(error.text)) kept = error.text;
     return std::nullopt;
   };
   // restic exits with 0 if it cannot remove a pack file.

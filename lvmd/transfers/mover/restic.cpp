@@ -69,11 +69,6 @@ void remove_key_of_interrupted_creation(const std::filesystem::path& repository)
     std::filesystem::remove(key->path(), error);
 }
 
-bool is_refused_lock(std::string_view line) {
-  return line.contains("Save(<lock/") || line.contains("Remove(<lock/") ||
-         (line.contains("unable to create lock") && !line.contains("already locked"));
-}
-
 // Explains a line of standard error while restic still runs.
 v1::TransferError explain_line(ResticFailure restic_failure, const std::string& line) {
   restic_failure.errors = line;

@@ -222,4 +222,11 @@ bool is_out_of_space(const v1::TransferError& error, std::string_view line) {
   return is_request && error.reason() == cause::kRepositoryFull;
 }
 
+bool is_refused_lock(std::string_view line) {
+  return line.contains("Save(<lock/") || line.contains("Remove(<lock/") ||
+         (line.contains("unable to create lock") && !line.contains("already locked"));
+}
+
+bool is_refused_removal(std::string_view line) { return line.starts_with("unable to remove"); }
+
 }  // namespace lvmd::transfers::mover

@@ -1,4 +1,5 @@
-// Translates restic's exit codes and error output into transfer errors [P-XFER-12].
+// Translates restic's exit codes and error output into transfer errors [P-XFER-12]. No other file
+// looks into the English text of restic.
 #pragma once
 
 #include <chrono>
@@ -44,5 +45,11 @@ struct ResticFailure {
 // Returns true if the storage backend rejected a request because it is full. restic would retry for
 // 15 minutes and may hang after that [P-XFER-14].
 [[nodiscard]] bool is_out_of_space(const v1::TransferError& error, std::string_view line);
+
+// Returns true if the line says that the store has refused to write or remove a lock file.
+[[nodiscard]] bool is_refused_lock(std::string_view line);
+
+// Returns true if the line says that `restic prune` could not remove a file of the repository.
+[[nodiscard]] bool is_refused_removal(std::string_view line);
 
 }  // namespace lvmd::transfers::mover

@@ -1,4 +1,5 @@
-// The part of task.hpp that connects a stream to its volume and its socket.
+#include "lvmd/transfers/mover/stream_task.hpp"
+
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <linux/capability.h>
@@ -21,11 +22,24 @@
 #include "lib/base/reason.hpp"
 #include "lvmd/transfers/mover/move_stream.hpp"
 #include "lvmd/transfers/mover/sandbox.hpp"
-#include "lvmd/transfers/mover/task.hpp"
+#include "lvmd/transfers/mover/volume.hpp"
 #include "lvmd/transfers/record/record_name.hpp"
 
 namespace lvmd::transfers::mover {
 namespace {
+
+// The receiver flushes its volume at this interval, and records the position at which it can
+// resume.
+constexpr std::chrono::seconds kStreamFlushInterval{5};
+constexpr std::chrono::minutes kStreamConnectTimeout{1};
+// A waiting mover checks at this interval whether it has to stop.
+constexpr int kStreamPollMilliseconds = 500;
+// After a pause, a throttled stream may catch up on at most this much time.
+constexpr std::chrono::milliseconds kStreamBurst{100};
+
+Failure stream_closed() {
+  return fail(Code::kUnavailable, "the stream was interrupted").because(kStreamClosedReason);
+}
 
 class VolumeStream final : public StreamEnd {
  public:
@@ -38,10 +52,12 @@ class VolumeStream final : public StreamEnd {
     if (done) return {};
     if (done.error().reason == reason::kNotEnoughSpace)
       return failed(code::kTargetTooSmall, cause::kMoverFailed, done.error().message, false);
-    // Whatever has arrived need not be sent again.
+    // The flush records the position, so that the next attempt does not send the same data again.
     if (!is_sender() && device_) static_cast<void>(flush());
     const bool differs = done.error().code == Code::kOutOfRange;
-    return failed(differs ? code::kVerification : code::kStream, cause::kMoverFailed,
+    const bool is_closed = done.error().reason == kStreamClosedReason;
+    return failed(differs ? code::kVerification : code::kStream,
+                  is_closed ? kStreamClosedReason : cause::kMoverFailed,
                   fmt::format("volume {}: {}", job_.device().name(), done.error().message),
                   !differs);
   }
@@ -78,8 +94,8 @@ class VolumeStream final : public StreamEnd {
 
   allocation::Map allocated() override {
     if (!job_.settings().has_thin()) return {all()};
-    // This commits the pool's metadata. It fails in a full pool, which has committed when it
-    // filled.
+    // fsync(2) commits the pool's metadata. It fails in a full pool, but that is harmless, because
+    // the kernel has committed the metadata when the pool became full.
     static_cast<void>(::fsync(device_.get()));
     const auto map = allocation::read_thin(metadata_.get(), job_.settings().thin().id(),
                                            [this] { return proceed().has_value(); });
@@ -90,7 +106,7 @@ class VolumeStream final : public StreamEnd {
   Status input(std::span<char> bytes) override {
     while (!bytes.empty()) {
       const ssize_t count = ::recv(socket_.get(), bytes.data(), bytes.size(), 0);
-      if (count == 0) return fail(Code::kUnavailable, "the stream was interrupted");
+      if (count == 0) return stream_closed();
       if (count < 0) RETURN_IF_ERROR(wait_for(socket_, POLLIN, errno));
       if (count > 0) bytes = bytes.subspan(static_cast<std::size_t>(count));
     }
@@ -111,8 +127,7 @@ class VolumeStream final : public StreamEnd {
     progress.set_done_bytes(std::min(done, total));
     progress.set_total_bytes(total);
     position_ = position;
-    if (!is_sender() && Clock::now() - flushed_at_ > std::chrono::seconds{5})
-      RETURN_IF_ERROR(flush());
+    if (!is_sender() && Clock::now() - flushed_at_ > kStreamFlushInterval) RETURN_IF_ERROR(flush());
     return proceed();
   }
 
@@ -130,7 +145,7 @@ class VolumeStream final : public StreamEnd {
     RETURN_IF_ERROR(enter_sandbox({.restic_path = {},
                                    .cache_directory = job_.settings().cache_directory(),
                                    .device_path = {}}));
-    // The record gets the group of its directory.
+    // The mover needs CAP_CHOWN to give its record file the group of the directory.
     RETURN_IF_ERROR(drop_capabilities_except(Capabilities{1} << CAP_CHOWN));
     supervision_.record().step("copying");
     if (is_sender()) return send_stream(stream_, changes(), *this);
@@ -140,15 +155,17 @@ class VolumeStream final : public StreamEnd {
 
   Status open_devices() {
     ASSIGN_OR_RETURN(const auto volume, open_volume(job_.device()));
-    if (is_sender() ? volume.size_bytes != stream_.size_bytes()
-                    : volume.size_bytes < stream_.size_bytes())
+    const bool has_wrong_size = is_sender() ? volume.size_bytes != stream_.size_bytes()
+                                            : volume.size_bytes < stream_.size_bytes();
+    if (has_wrong_size)
       return fail(Code::kFailedPrecondition, "it has {} bytes, but the stream is for {} bytes",
                   volume.size_bytes, stream_.size_bytes());
-    // A mount that has overtaken the seal makes this fail.
+    // O_EXCL makes this fail if the volume was mounted just before the move sealed it.
     device_.reset(::open(volume.path.c_str(),
                          (is_sender() ? O_RDONLY : O_RDWR) | O_EXCL | O_DIRECT | O_CLOEXEC));
     if (!device_) return fail_errno(errno, "open it exclusively");
-    // The pool would reuse the mappings of a base that is removed meanwhile.
+    // An open base cannot be removed. After a removal, the pool would reuse the blocks that hold
+    // its mappings while the mover reads them.
     if (job_.has_base()) {
       ASSIGN_OR_RETURN(base_, open_volume(job_.base()));
     }
@@ -173,7 +190,7 @@ class VolumeStream final : public StreamEnd {
         ::chown(path.c_str(), 0, status.st_gid) != 0 || ::chmod(path.c_str(), 0660) != 0 ||
         ::listen(listener.get(), 1) != 0)
       done = fail_errno(errno, path);
-    for (const auto deadline = Clock::now() + std::chrono::minutes{1}; done;) {
+    for (const auto deadline = Clock::now() + kStreamConnectTimeout; done;) {
       const int accepted =
           ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
       if (accepted >= 0) {
@@ -207,7 +224,8 @@ class VolumeStream final : public StreamEnd {
     return flushed_;
   }
 
-  // The other end can be busy for any time, and the client notices if it is gone.
+  // Fails if the mover has to stop. Waiting does not count as a stall, because the other mover can
+  // be busy for any length of time, and the client notices if that mover is gone.
   Status proceed() {
     supervision_.record().reset_stall_timer();
     if (!stopped_) stopped_ = supervision_.check();
@@ -217,9 +235,9 @@ class VolumeStream final : public StreamEnd {
 
   // `error` is the errno of a failed call on the socket.
   Status wait_for(const UniqueFd& socket, short events, int error) {
-    if (error != EAGAIN) return fail(Code::kUnavailable, "the stream was interrupted");
+    if (error != EAGAIN) return stream_closed();
     pollfd polled{.fd = socket.get(), .events = events, .revents = 0};
-    return ::poll(&polled, 1, 500) > 0 ? Status{} : proceed();
+    return ::poll(&polled, 1, kStreamPollMilliseconds) > 0 ? Status{} : proceed();
   }
 
   Status after_io(ssize_t count, std::size_t size, std::string_view what) {
@@ -231,7 +249,7 @@ class VolumeStream final : public StreamEnd {
     if (stream_.bytes_per_second() == 0) return proceed();
     const std::chrono::duration<double> cost{static_cast<double>(bytes) /
                                              static_cast<double>(stream_.bytes_per_second())};
-    not_before_ = std::max(not_before_, Clock::now() - std::chrono::milliseconds{100}) +
+    not_before_ = std::max(not_before_, Clock::now() - kStreamBurst) +
                   std::chrono::duration_cast<Clock::duration>(cost);
     for (;;) {
       RETURN_IF_ERROR(proceed());
@@ -239,9 +257,10 @@ class VolumeStream final : public StreamEnd {
           std::chrono::ceil<std::chrono::milliseconds>(not_before_ - Clock::now()).count();
       if (rest <= 0) return {};
       pollfd polled{.fd = socket_.get(), .events = 0, .revents = 0};
-      if (::poll(&polled, is_sender() ? 1 : 0,
-                 static_cast<int>(std::min<std::int64_t>(rest, 500))) > 0)
-        return fail(Code::kUnavailable, "the stream was interrupted");
+      const auto timeout_ms =
+          static_cast<int>(std::min<std::int64_t>(rest, kStreamPollMilliseconds));
+      // Only the sender stops at a hangup. The receiver may still have data to read, so it sleeps.
+      if (::poll(&polled, is_sender() ? 1 : 0, timeout_ms) > 0) return stream_closed();
     }
   }
 

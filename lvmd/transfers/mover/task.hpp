@@ -81,7 +81,4 @@ struct FileScan {
 [[nodiscard]] StepResult<Snapshot> create_block_backup(const Task& task, SnapshotTags tags);
 [[nodiscard]] StepResult<void> restore_blocks(const Task& task, const std::string& snapshot_id);
 
-// Sends or receives one round of a move [P-MOVE-4]. Enters the sandbox itself.
-[[nodiscard]] StepResult<void> run_stream(const internal::MoverJob& job, Supervision& supervision);
-
 }  // namespace lvmd::transfers::mover

@@ -16,9 +16,10 @@ namespace {
 
 constexpr std::chrono::seconds kSweepInterval{2};
 constexpr std::chrono::seconds kRemovalRetry{30};
-// lvmctl repeats a request every second, and does not return after its end.
+// The limit for a snapshot without an owner. lvmctl repeats its request every second, and never
+// continues a backup after it has exited.
 constexpr std::chrono::seconds kIdleLimit{30};
-// The reconciler repeats a request at least once a minute, and returns after a boot.
+// The reconciler repeats its request at least once a minute, and continues after a reboot.
 constexpr std::chrono::minutes kIdleLimitWithOwner{10};
 
 void deactivate_target(volumes::Backend& backend, const model::VolumeGroup& group,
@@ -65,31 +66,37 @@ std::optional<std::chrono::seconds> idle_limit(const model::VolumeGroup& group,
                                                const std::optional<v1::Transfer>& backup) {
   if (const auto move = model::find_value(lv.tags, model::kRoundKey);
       move && !lv.writable && model::check_complete(group)) {
-    // That of a target may have the only consistent data, even after the target's revert.
+    // The snapshot of an incomplete target stays, because it may have the only consistent data,
+    // even after the target has been reverted.
     if (const model::LogicalVolume* const target = group.find(model::source_of(lv));
         target != nullptr && model::restore_begun(target->tags) == move)
       return std::nullopt;
     const model::LogicalVolume* const origin = group.find(lv.origin);
-    if (origin == nullptr || origin->size != lv.size || !model::check_room_for_moves(group, lv) ||
-        model::restore_completed(origin->tags) == move)
-      return kSweepInterval;
+    const bool is_usable_as_base = origin != nullptr && origin->size == lv.size;
+    if (!is_usable_as_base) return kSweepInterval;
+    if (!model::check_room_for_moves(group, lv)) return kSweepInterval;
+    const bool is_move_complete = model::restore_completed(origin->tags) == move;
+    if (is_move_complete) return kSweepInterval;
   }
   if (!model::backup_of(lv.tags) || lv.writable) return std::nullopt;
-  // A commit would mark a late disk as missing. That is worth it only to activate the origin.
+  // A removal commits LVM's metadata, which would mark a disk that is only late as missing. That is
+  // justified only if the snapshot is on the missing disk and prevents the activation of its
+  // origin.
   if (!model::check_complete(group)) {
     const model::LogicalVolume* const origin = group.find(lv.origin);
-    if (lv.disk_access != model::DiskAccess::kMissing || origin == nullptr ||
-        origin->disk_access == model::DiskAccess::kMissing)
-      return std::nullopt;
+    const bool blocks_origin = lv.disk_access == model::DiskAccess::kMissing && origin != nullptr &&
+                               origin->disk_access != model::DiskAccess::kMissing;
+    if (!blocks_origin) return std::nullopt;
     return kIdleLimit;
   }
   if (!model::owner_of(lv.tags)) return kIdleLimit;
   // The owner can retry the backup of a thin snapshot at any time.
   if (lv.role == model::LvRole::kThin) return std::nullopt;
-  const bool has_failed =
-      backup && (backup->phase() == v1::PHASE_CANCELLED ||
-                 (backup->phase() == v1::PHASE_FAILED && !backup->error().transient()));
-  if (has_failed || condition_of(group, lv).reason == "SnapshotInvalid") return kSweepInterval;
+  const bool is_cancelled = backup && backup->phase() == v1::PHASE_CANCELLED;
+  const bool has_failed_permanently =
+      backup && backup->phase() == v1::PHASE_FAILED && !backup->error().transient();
+  if (is_cancelled || has_failed_permanently || condition_of(group, lv).reason == "SnapshotInvalid")
+    return kSweepInterval;
   return kIdleLimitWithOwner;
 }
 
@@ -189,7 +196,8 @@ void TemporarySnapshots::sweep() {
           model::creation_of(lv.tags).value_or(model::CreationRecord{}).device_class);
       const bool has_own = own != nullptr && own->volume_group == device_class.volume_group &&
                            model::is_volume_of(lv, *own);
-      if (seen.insert(lv.id).second && is_due(*view->group, lv, std::string{*backup_id}))
+      const bool is_first_visit = seen.insert(lv.id).second;
+      if (is_first_visit && is_due(*view->group, lv, std::string{*backup_id}))
         remove_snapshot(backend_, has_own ? *own : device_class, lv);
     }
   }

@@ -94,11 +94,13 @@ Result<bool> free_chunk(dev_t pool) {
 }
 
 bool can_have_reserve(const model::LogicalVolume& pool, const model::ThinPoolState& state) {
+  if (!state.usage || state.read_only || state.needs_check || state.device.suspended) return false;
+  if (pool.disk_access >= model::DiskAccess::kStale) return false;
   // In its first transaction, LVM deactivates the pool, which fails while a chunk is being written.
-  // LVM counts its ids up from 1, and a transaction adds one or two of them.
-  return state.usage && !state.read_only && !state.needs_check && !state.device.suspended &&
-         pool.disk_access < model::DiskAccess::kStale && state.transaction_id > 0 &&
-         state.transaction_id < kFirstReservedThinId / 2;
+  const bool is_past_first_transaction = state.transaction_id > 0;
+  // LVM counts its thin ids up from 1, and a transaction adds one or two of them.
+  const bool are_reserved_ids_unused = state.transaction_id < kFirstReservedThinId / 2;
+  return is_past_first_transaction && are_reserved_ids_unused;
 }
 
 // Returns the argument for adjust_reserve(), or nullopt if the reserve should stay as it is.
@@ -134,7 +136,8 @@ void ReservedChunks::check(const model::VolumeGroup& group, const model::ThinPoo
     pool.failures = done ? 0 : pool.failures + 1;
     if (!done) pool.adjusted.reset();
     // A single failure is usually an LVM command that has suspended the pool.
-    if (pool.failures == 3)
+    constexpr unsigned kFailuresBeforeWarning = 3;
+    if (pool.failures == kFailuresBeforeWarning)
       warn("has the wrong number of reserved chunks, and lvmd keeps trying: " +
            done.error().message);
   }
@@ -153,7 +156,8 @@ void ReservedChunks::check(const model::VolumeGroup& group, const model::ThinPoo
   }
   if (!state->out_of_data_space || !model::next_extension(group, target).is_possible())
     return pool.full_since.reset();
-  if (std::exchange(pool.size, lv->size) != lv->size || !pool.full_since) pool.full_since = now;
+  const bool was_resized = std::exchange(pool.size, lv->size) != lv->size;
+  if (was_resized || !pool.full_since) pool.full_since = now;
   if (now - *pool.full_since < kLongestExtension) return;
   pool.full_since = now;
   pool.adjusted.reset();

@@ -52,7 +52,10 @@ bool lacks_metadata_space(const model::VolumeGroup& group, const model::LogicalV
   const model::LogicalVolume* const metadata = group.find(pool.name + "_tmeta");
   if (metadata == nullptr || !pool.usage) return false;
   const double free = 1 - (pool.usage->metadata_percent / 100);
-  return free <= 0.25 && free * static_cast<double>(metadata->size.value) <= 4 << 20;
+  constexpr double kMinFreeFraction = 0.25;
+  constexpr double kMinFreeBytes = 4 << 20;
+  return free <= kMinFreeFraction &&
+         free * static_cast<double>(metadata->size.value) <= kMinFreeBytes;
 }
 
 // Describes the first problem of a volume that no warning of the group explains. gRPC's metadata

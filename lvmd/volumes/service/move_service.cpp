@@ -36,7 +36,8 @@ Result<MovingVolume> find_moving(const Backend& backend, const Request& request)
   ASSIGN_OR_RETURN(const auto device_class, find_class(*catalog, request.device_class()));
   RETURN_IF_ERROR(model::check_lv_name("name", request.name()));
   RETURN_IF_ERROR(model::check_transfer_id("id", request.id()));
-  // Not even root may move an LV of the host, because the whole group can connect to its stream.
+  // Not even root may move an LV of the host, because every member of the group that owns
+  // lvmd's socket can connect to the stream.
   RETURN_IF_ERROR(find_device(backend.read_model(), *device_class, request.name(),
                               model::Caller::kUnprivileged, Reads::kNo));
   ASSIGN_OR_RETURN(auto group, backend.read_model().group(device_class->volume_group));
@@ -60,8 +61,10 @@ std::uint32_t queue_limit(const model::LogicalVolume& lv, std::string_view name)
 v1::Checkpoint checkpoint_of(const model::LogicalVolume& lv) {
   v1::Checkpoint checkpoint;
   auto parts = split(model::find_value(lv.tags, model::kCheckpointKey).value_or(""), '/');
-  // The tag of version 0.2.0 has only the first four parts.
-  parts.resize(8);
+  // checkpoint_tag() writes the parts in this order. The tag of version 0.2.0 has only the first
+  // four.
+  constexpr std::size_t kCheckpointParts = 8;
+  parts.resize(kCheckpointParts);
   checkpoint.set_rounds(parse_number<std::uint32_t>(parts[0]).value_or(0));
   checkpoint.set_base(parts[1]);
   checkpoint.set_partial(parts[2]);
@@ -88,7 +91,8 @@ Result<std::string> checkpoint_tag(const v1::Checkpoint& at) {
                   at.filled(), at.snapshot(), at.time(), at.partial_time()));
 }
 
-// Only a state that the source really had can be accepted [P-MOVE-8].
+// Returns the time of the target's last complete round, or "" if it has none. A target can be
+// accepted only with such a round, because only then did the source ever have its data [P-MOVE-8].
 std::string data_time_of(const v1::MoveState& target) {
   const v1::Checkpoint& at = target.checkpoint();
   const bool has_round = at.snapshot().empty()
@@ -99,6 +103,7 @@ std::string data_time_of(const v1::MoveState& target) {
 }
 
 v1::MoveState move_state(const MovingVolume& volume, const std::string& id) {
+  // The smallest chunk size of dm-thin, 64 KiB, which is also the size of the blocks of a stream.
   constexpr std::uint64_t kSmallestChunk = 64U << 10U;
   const model::LogicalVolume& lv = *volume.lv;
   v1::MoveState state;
@@ -117,14 +122,17 @@ v1::MoveState move_state(const MovingVolume& volume, const std::string& id) {
   state.mutable_content()->set_raw_block(content.mode == model::VolumeMode::kBlock);
   state.mutable_content()->set_unknown(content.mode == model::VolumeMode::kUnknown);
   state.mutable_content()->set_fs_type(content.fs_type);
-  // The revert of an accepted target has replaced the origin of its snapshot.
   const bool is_target =
       model::restore_begun(lv.tags) == id || model::restore_completed(lv.tags) == id;
-  for (const model::LogicalVolume& other : volume.group->logical_volumes)
-    if (model::find_value(other.tags, model::kRoundKey) == id && !model::has_reserved_name(other) &&
-        (is_target ? model::source_of(other) == lv.name
-                   : other.origin == lv.name && other.size == lv.size))
-      state.add_snapshots(other.name);
+  for (const model::LogicalVolume& other : volume.group->logical_volumes) {
+    if (model::find_value(other.tags, model::kRoundKey) != id || model::has_reserved_name(other))
+      continue;
+    // LVM's origin does not identify the snapshots of a target, because the revert of an accepted
+    // target replaces that origin.
+    const bool is_own_snapshot = is_target ? model::source_of(other) == lv.name
+                                           : other.origin == lv.name && other.size == lv.size;
+    if (is_own_snapshot) state.add_snapshots(other.name);
+  }
   state.set_uuid(std::string{model::lineage_of(lv)});
   state.set_readable(model::check_accessible(*volume.group, lv).has_value());
   const std::string sealed_by{model::find_value(lv.tags, model::kSealedKey).value_or("")};
@@ -232,7 +240,7 @@ Result<CheckedChange> check_move_update(const Backend& backend,
     return fail(Code::kInvalidArgument, "validate_only needs a rename")
         .because(reason::kInvalidCombination);
   if (request.has_snapshot()) {
-    // udev reads a volume that has any other name.
+    // The name must be a UUID, because udev would read a volume that has any other name.
     if (!model::is_object_uid(request.snapshot()))
       return fail(Code::kInvalidArgument, "snapshot \"{}\" is not a UUID", request.snapshot())
           .because(reason::kInvalidName)

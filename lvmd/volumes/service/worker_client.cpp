@@ -201,7 +201,8 @@ bool WorkerClient::send_next() {
   if (running() != nullptr) return false;
   std::set<std::string_view> earlier;
   for (Change& change : queue_) {
-    // merge() leaves behind the names that an earlier change has too.
+    // A change must not pass an earlier change of the same volume. After merge(), `shared` has only
+    // the names that an earlier change has too.
     std::set<std::string_view> shared = volumes_named_by(change.request);
     earlier.merge(shared);
     if (change.stage != Stage::kQueued || !shared.empty()) continue;

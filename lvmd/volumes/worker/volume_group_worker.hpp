@@ -25,6 +25,7 @@
 #include "lvmd/volumes/worker/monitoring/monitor.hpp"
 #include "lvmd/volumes/worker/plan/plan.hpp"
 #include "lvmd/volumes/worker/plan/revert.hpp"
+#include "lvmd/volumes/worker/recovery/host_executor.hpp"
 #include "lvmd/volumes/worker/recovery/recovery.hpp"
 #include "lvmd/volumes/worker/recovery/refresher.hpp"
 #include "lvmd/volumes/worker/recovery/repair.hpp"
@@ -175,6 +176,7 @@ class VolumeGroupWorker {
   UdevBacklog udev_backlog_;
   LvmExecutor executor_;
   IntentLog intents_;
+  HostExecutor recovery_executor_;
   Recovery recovery_;
   Repair repair_;
   Refresher refresher_;

@@ -337,6 +337,12 @@ spec:
                   description: The value of spec.ioLimits that the node has stored.
                   type: string
                   maxLength: 128
+                revertTo:
+                  description: The snapshot of the revert whose result is in the condition Reverted.
+                  type: string
+                revertRequestedAt:
+                  description: The time of the request for that revert.
+                  type: string
                 snapshot:
                   description: >-
                     The last backup or restore of the volume, or the last deletion of its backup.

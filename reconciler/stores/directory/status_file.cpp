@@ -161,6 +161,10 @@ std::string format_status(const Key& key, const std::string& uid, const VolumeSt
   put(out, "message", status.message);
   if (status.current_size) put(out, "currentSize", format_quantity(*status.current_size));
   if (!status.io_limits.empty()) put(out, "ioLimits", status.io_limits);
+  if (!status.revert_to.empty()) {
+    put(out, "revertTo", status.revert_to);
+    put(out, "revertRequestedAt", status.revert_requested_at);
+  }
   if (!status.conditions.empty()) put_conditions(out, status.conditions);
   if (status.snapshot) {
     out << YAML::Key << "snapshot" << YAML::Value;
@@ -180,6 +184,8 @@ Result<VolumeStatus> parse_status(const std::string& text) {
   status.message = in.text("message");
   status.code = in.value<std::uint32_t>("code", "a number");
   status.io_limits = in.text("ioLimits");
+  status.revert_to = in.text("revertTo");
+  status.revert_requested_at = in.text("revertRequestedAt");
   if (!in.status()) return std::unexpected(in.status().error());
   if (const YAML::Node size = node["currentSize"]; size && size.IsScalar()) {
     ASSIGN_OR_RETURN(status.current_size, parse_quantity(size.Scalar()));

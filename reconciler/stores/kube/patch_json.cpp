@@ -77,6 +77,10 @@ std::string status_patch(const LogicalVolume& object, const VolumeStatus& status
       {"conditions", conditions_of(status)}};
   if (!status.io_limits.empty() || !object.status.io_limits.empty())
     fields["ioLimits"] = text_or_null(status.io_limits);
+  if (!status.revert_to.empty()) {
+    fields["revertTo"] = status.revert_to;
+    fields["revertRequestedAt"] = text_or_null(status.revert_requested_at);
+  }
   add_csi(object.status.csi, status.csi, fields);
   // The patch never removes status.snapshot, or overwrites that of another operator [R-ONLINE-13].
   if (status.snapshot && is_written_by_lvmd(*status.snapshot))

@@ -1,4 +1,4 @@
-"""A power cut of the VM and the boot after it, which tests/system/long_power_cuts.py uses."""
+"""A power cut of the VM and the boot after it, which tests/node/backups/long_power_cuts.py uses."""
 
 import unittest
 

@@ -34,14 +34,25 @@ namespace {
 constexpr std::chrono::milliseconds kMoveInterval{100};
 constexpr std::chrono::seconds kMoveLockTimeout{30};
 constexpr std::uint64_t kMoveSector = 512;
-// pvmove runs while this process holds LVM's lock, so it gets locks of its own.
+// pvmove runs while this process holds LVM's lock, so pvmove needs a separate lock directory.
 constexpr const char* kPrivateLocks = "/run/lvmd/pvmove-locks";
-// No writer fills more than this during one LVM command.
+// A pool with more free bytes than this is assumed not to fill up during one LVM command.
 constexpr double kSafePoolBytes = 32.0 * model::kGiB;
 
 const model::LogicalVolume* find_move(const model::VolumeGroup& group) {
   const auto found = std::ranges::find_if(group.logical_volumes, &model::LogicalVolume::is_pvmove);
   return found == group.logical_volumes.end() ? nullptr : &*found;
+}
+
+// True for a volume whose writers could fill its thin pool while pvmove holds LVM's lock.
+bool may_fill_its_pool(const model::VolumeGroup& group, const model::LogicalVolume& lv) {
+  const model::LogicalVolume* const pool = group.find(lv.pool);
+  if (pool == nullptr || !pool->usage || !model::is_managed(lv)) return false;
+  if (!lv.is_active() || !lv.writable || lv.device->suspended) return false;
+  const double free_bytes =
+      static_cast<double>(pool->size.value) * (1 - (pool->usage->data_percent / 100));
+  const bool is_safe = free_bytes > kSafePoolBytes;
+  return !is_safe;
 }
 
 // Holds LVM's lock, and runs pvmove.
@@ -76,7 +87,8 @@ class LockedGroup {
 
   // Returns when pvmove has begun to copy. Nothing completes the move by itself.
   Status begin(const std::string& source, const std::string& destination) {
-    // The caller keeps legs apart. LVM would also refuse a disk that has a part of the same leg.
+    // The caller keeps the legs of a mirror on separate disks. Without --alloc=anywhere, LVM would
+    // even refuse a destination that holds another part of the same leg.
     ASSIGN_OR_RETURN(auto process, start({"lvm", "pvmove", "--interval=+3600", "--alloc=anywhere",
                                           source, destination}));
     for (;; std::this_thread::sleep_for(kMoveInterval / 5)) {
@@ -85,7 +97,8 @@ class LockedGroup {
       const bool has_begun = control_->number_of(model::dm_device_name(group_.name, "pvmove0"))
                                  .value_or(std::nullopt)
                                  .has_value();
-      // Without its lock, pvmove only sleeps, and the destructor may kill it.
+      // Once pvmove has released its lock, it only sleeps, so the destructor of `process` may kill
+      // it.
       if (has_begun)
         if (const auto idle = lvm::try_lock_vg(group_.name, kPrivateLocks); idle && *idle)
           return {};
@@ -120,12 +133,7 @@ class LockedGroup {
   // returns the waiting I/O to the device's queue.
   Status pause_thin_volumes() {
     for (const model::LogicalVolume& lv : group_.logical_volumes) {
-      const model::LogicalVolume* const pool = group_.find(lv.pool);
-      if (pool == nullptr || !pool->usage || !model::is_managed(lv) || !lv.is_active() ||
-          !lv.writable || lv.device->suspended ||
-          static_cast<double>(pool->size.value) * (1 - (pool->usage->data_percent / 100)) >
-              kSafePoolBytes)
-        continue;
+      if (!may_fill_its_pool(group_, lv)) continue;
       paused_.push_back(makedev(lv.device->major, lv.device->minor));
       RETURN_IF_ERROR(control_->pause(paused_.back()));
     }
@@ -140,8 +148,9 @@ class LockedGroup {
       devices.push_back(pv.missing ? kStandInPrefix + pv.id : pv.device);
     const auto filter = model::only_devices(devices);
     if (!filter) return fail(Code::kInternal, "cannot build an LVM filter from the device names");
-    // udev may be waiting for a paused volume, and dmeventd for the lock. A terabyte would add a
-    // thousand files to LVM's archive.
+    // pvmove must not wait for udev, which may be blocked on a paused volume, or for dmeventd,
+    // which may be waiting for the lock. The archive is off, because moving a terabyte would add a
+    // thousand files to it.
     command.push_back(fmt::format(
         R"(--config={}global{{use_lvmpolld=0 locking_dir="{}"}}activation{{udev_sync=0}}backup{{archive=0}})",
         *filter, kPrivateLocks));
@@ -150,7 +159,8 @@ class LockedGroup {
                      .errors = ProcessSpec::kPipe,
                      .keep_signal_mask = true};
     spec.environment->emplace_back("LVM_RUN_BY_DMEVENTD=1");
-    // pvmove must not outlive the lock. It defers this signal while it changes anything.
+    // pvmove must end when this process dies and so releases LVM's lock. pvmove defers SIGUSR1
+    // while it changes anything.
     spec.before_exec = [] {
       ::prctl(PR_SET_PDEATHSIG, SIGUSR1, 0, 0, 0);
       return Status{};
@@ -177,12 +187,15 @@ Result<double> read_progress(const std::string& volume_group) {
   ASSIGN_OR_RETURN(const auto number,
                    control.number_of(model::dm_device_name(volume_group, "pvmove0")));
   // "2 SOURCE DESTINATION COPIED/ALL 1 HEALTH LOG...", with one letter of health for each device.
+  // The letter "A" means that the device has had no errors (dm-raid1.c).
+  constexpr std::size_t kRegionsWord = 3;
+  constexpr std::size_t kHealthWord = 5;
   const auto words = split(number ? control.status(*number).value_or("") : "", ' ');
-  const auto regions = split(words.size() > 5 ? words[3] : "", '/');
+  const auto regions = split(words.size() > kHealthWord ? words[kRegionsWord] : "", '/');
   if (regions.size() != 2) return fail(Code::kAborted, "the move was ended by another process");
-  if (!words[5].starts_with('A'))
+  if (!words[kHealthWord].starts_with('A'))
     return fail(Code::kFailedPrecondition, "the old disk has IO errors");
-  if (words[5] != "AA") return fail(Code::kUnavailable, "the destination has IO errors");
+  if (words[kHealthWord] != "AA") return fail(Code::kUnavailable, "the destination has IO errors");
   return parse_number<double>(regions[0]).value_or(0) /
          parse_number<double>(regions[1]).value_or(1);
 }
@@ -193,7 +206,8 @@ class MoveSide {
   static constexpr std::size_t kLargestRead = 1U << 20U;
   static constexpr std::size_t kBlock = 4096;
 
-  // `range` is an operand of pvmove, and `code` is that of the errors of its disk.
+  // `range` is an operand of pvmove, "DISK:FIRST-LAST". IO errors of that disk are returned as
+  // `code`.
   MoveSide(const std::string& range, const std::string& first_sector, Code code)
       : disk_(range.substr(0, range.rfind(':'))),
         fd_(::open(disk_.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC)),
@@ -222,7 +236,8 @@ class MoveSide {
   std::unique_ptr<Buffer> buffer_ = std::make_unique<Buffer>();
 };
 
-// Writes are in flight, so each block needs to be equal only once.
+// The volume is in use, so a write in flight can make a block differ for a moment. Such a block is
+// read again, and passes as soon as both sides are equal once.
 Status compare_sides(MoveSide& source, MoveSide& copy, std::uint64_t offset, std::uint64_t end) {
   constexpr int kMostReads = 1000;
   for (int reads = 0; offset < end;) {
@@ -243,20 +258,23 @@ Status compare_sides(MoveSide& source, MoveSide& copy, std::uint64_t offset, std
   return {};
 }
 
-// Flushes the copy, which neither the kernel nor LVM does, and compares what follows `clean_share`.
+// Flushes the copy, which neither the kernel nor LVM does, and compares it with its source. Skips
+// the first `clean_share` (0 to 1) of the range, which is known to have been copied without errors.
 Status check_copy(const std::string& volume_group, const std::string& source,
                   const std::string& destination, double clean_share) {
   ASSIGN_OR_RETURN(auto control, devmapper::DmControl::open());
   ASSIGN_OR_RETURN(const auto number,
                    control.number_of(model::dm_device_name(volume_group, "pvmove0")));
   // "core 1 REGION_SECTORS 2 SOURCE SECTOR DESTINATION SECTOR".
+  constexpr std::size_t kSourceSectorWord = 5;
+  constexpr std::size_t kDestinationSectorWord = 7;
   const auto words = split(number ? control.table(*number).value_or("") : "", ' ');
   const auto sectors = parse_number<std::uint64_t>(
       first_line(fmt::format("/sys/block/dm-{}/size", minor(number.value_or(0)))));
-  if (words.size() < 8 || !sectors)
+  if (words.size() <= kDestinationSectorWord || !sectors)
     return fail(Code::kAborted, "the move was ended by another process");
-  MoveSide from{source, words[5], Code::kFailedPrecondition};
-  MoveSide to{destination, words[7], Code::kUnavailable};
+  MoveSide from{source, words[kSourceSectorWord], Code::kFailedPrecondition};
+  MoveSide to{destination, words[kDestinationSectorWord], Code::kUnavailable};
   RETURN_IF_ERROR(to.flush());
   const std::uint64_t end = *sectors * kMoveSector;
   const auto clean = static_cast<std::uint64_t>(clean_share * static_cast<double>(end));
@@ -307,7 +325,10 @@ class NoEvents final : public WorkerEventSink {
 };
 
 Status move_range(const std::vector<std::string>& words) {
-  if (words.size() != 3 && words.size() != 5)
+  // The usage is in pvmove.hpp. Both counts include the name of the program.
+  constexpr std::size_t kWordsOfCleanUp = 3;
+  constexpr std::size_t kWordsOfMove = 5;
+  if (words.size() != kWordsOfCleanUp && words.size() != kWordsOfMove)
     return fail(Code::kInvalidArgument, "invalid arguments: only lvmd-admin starts this program");
   RETURN_IF_ERROR(block_signals({SIGTERM, SIGINT, SIGHUP, SIGPIPE}));
   const UniqueFd only_one{::open("/run/lvmd/pvmove.running", O_RDONLY | O_CREAT | O_CLOEXEC, 0600)};
@@ -315,15 +336,17 @@ Status move_range(const std::vector<std::string>& words) {
   NoEvents events;
   GroupReader reader{words[1], {"lvm"}, "lvm", events};
   const bool erases = words[2] == "erase";
-  if (words.size() == 3) return clean_up(reader, erases);
+  if (words.size() == kWordsOfCleanUp) return clean_up(reader, erases);
+  const std::string& source = words[3];
+  const std::string& destination = words[4];
   {
     LockedGroup locked{reader};
     RETURN_IF_ERROR(locked.lock());
     if (find_move(locked.group()) != nullptr)
       return fail(Code::kUnavailable, "another pvmove runs in the volume group: wait for its end");
-    RETURN_IF_ERROR(locked.begin(words[3], words[4]));
+    RETURN_IF_ERROR(locked.begin(source, destination));
   }
-  Status moved = complete_move(reader, words[1], words[3], words[4]);
+  Status moved = complete_move(reader, words[1], source, destination);
   if (!moved) RETURN_IF_ERROR(abort_moves(reader, erases));
   return moved;
 }

@@ -26,7 +26,7 @@
 namespace lvmd::volumes::worker {
 namespace {
 
-// A discard transfers no data.
+// A discard transfers no data, so it may be this many times faster than the rate limit.
 constexpr std::uint64_t kDiscardFactor = 64;
 // Signals do not interrupt a request, and the I/O of other volumes waits behind it.
 constexpr std::uint32_t kLargestRequestMib = 8;
@@ -38,7 +38,7 @@ std::uint64_t number_in(const std::filesystem::path& file) {
 struct Unerased {
   // No data follows this offset.
   std::uint64_t end;
-  // 0 only if `end` is.
+  // The number of bytes that remain to be erased. It is 0 only if `end` is 0.
   std::uint64_t bytes;
 };
 
@@ -90,8 +90,8 @@ Status erase_ranges(int fd, const EraserJob& job, std::uint64_t discard_granular
       ASSIGN_OR_RETURN(const auto start, erase_before(fd, job, left.end, discard_granularity));
       ASSIGN_OR_RETURN(left, unerased(fd, job, start));
     }
-    if (left.end == 0 || (speed != 0 && recorded - left.bytes >= speed) ||
-        Clock::now() - recorded_at >= std::chrono::seconds{1}) {
+    const bool has_used_rate = speed != 0 && recorded - left.bytes >= speed;
+    if (left.end == 0 || has_used_rate || Clock::now() - recorded_at >= std::chrono::seconds{1}) {
       // A full pool fails the flush of a thin volume, and commits its discards without one.
       if (!job.is_thin && ::fsync(fd) != 0) return fail_errno(errno, "flush " + job.node);
       RETURN_IF_ERROR(write_record(job.checkpoint, fmt::format("{}\n", left.bytes)));

@@ -150,8 +150,9 @@ void Erasures::watch_eraser() {
       pool_waits_ && reduced_size(lv) < lv.size &&
       std::chrono::steady_clock::now() - running_->since >= kTimeBeforeReduction;
   bool& is_interrupted = running_->is_interrupted;
+  const bool delays_thin_volume = lv.pool.empty() && thin_waits;
   is_interrupted = is_interrupted || limit_of(lv) != running_->rate_mib || has_space_for_pool ||
-                   (lv.pool.empty() && thin_waits);
+                   delays_thin_volume;
   if (is_interrupted) running_->process.kill(SIGKILL);
   const auto ended = running_->process.try_wait();
   if (ended && !*ended) return;
@@ -233,7 +234,7 @@ void Erasures::advance(model::VgState& state) {
 
 void Erasures::free_erased(const model::LogicalVolume& lv, model::VgState& state) {
   if (!is_erased(lv)) {
-    // The erasure continues after a failure, and frees all the space at its end.
+    // A failed reduction does not stop the erasure, which frees all the space at its end.
     if (pool_waits_ && reduced_size(lv) < lv.size) record_result(kForPool, reduce(lv, state));
     return;
   }

@@ -56,7 +56,9 @@ bool Monitor::release_volume() {
   return retention_.step();
 }
 
-// The kernel's patience with a full pool limits the wait. Full metadata can damage the pool.
+// Returns true while an extension should wait for the space of removed volumes. The wait is short,
+// because the kernel fails the writes to a full pool after a timeout. An extension of the metadata
+// never waits, because full metadata can damage the pool.
 bool Monitor::awaits_releases(const model::VolumeGroup& group, const model::ThinPoolTarget& target,
                               Pool& pool) {
   const auto holds_space = [&target](const model::LogicalVolume& lv) {
@@ -173,7 +175,8 @@ bool Monitor::extend(const model::ThinPoolTarget& target, Pool& pool) {
   if (plan.no_space) recovery_.set_warning("extension of " + target.name, plan.no_space->message);
   if (plan.commands.empty()) return false;
   if (awaits_releases(*state.group, target, pool)) return false;
-  // Free extents may hold old data then, which only a pool that zeroes its chunks hides.
+  // If the reclaim has failed, free extents may hold old data. Only a pool that zeroes its chunks
+  // hides that data, so no other pool is extended.
   const Status done = !reclaimed && model::skips_zeroing(*lv) ? reclaimed : execute_(plan, state);
   recovery_.set_warning("extension of " + target.name,
                         done ? ""

@@ -11,7 +11,8 @@
 namespace lvmd::volumes::worker {
 namespace {
 
-// Other programs can take space, or begin to remove a disk.
+// The group is read at this interval, because other programs can take space or begin to remove a
+// disk.
 constexpr std::chrono::seconds kReadInterval{10};
 constexpr std::chrono::seconds kReleaseRetry{10};
 

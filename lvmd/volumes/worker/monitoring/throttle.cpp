@@ -63,7 +63,7 @@ Status Throttle::enforce(cgroup::IoMax& files, const std::string& id, Limited& v
   // With limits on both devices, a request would wait twice.
   const IoLimits of_lv = mapping ? IoLimits{} : limits;
   if (files.has(volume.device, of_lv) && (!mapping || files.has(*mapping, limits))) return {};
-  // The number may belong to another device by now.
+  // The device is looked up again, because its saved number may belong to another device by now.
   ASSIGN_OR_RETURN(const auto device, devmapper::DeviceMapper{}.device(group_id_, id));
   volume.device = device.value_or(model::DeviceState{});
   if (!device || !device->live_table) return {};

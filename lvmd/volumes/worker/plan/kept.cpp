@@ -50,8 +50,9 @@ std::vector<lvm::LvmCommand> keep_commands(const model::VolumeGroup& group,
       group.name, lv.name, model::new_kept_name(group), needs_udev_sync(group, lv));
   std::vector<std::string> outdated = tags_with_key(lv, model::kRemovedKey);
   std::erase(outdated, tag);
-  // The tag precedes the name, so no kept LV lacks it. Without a device, nothing on the host finds
-  // the file system by its label, not even after a reboot.
+  // The tag is added before the rename, so that every kept LV has it. "-k y" makes LVM skip the
+  // activation, so that nothing on the host finds the file system by its label, even after a
+  // reboot.
   commands.insert(commands.end() - 1,
                   tags_command(group.name, lv.name, {&tag, 1}, outdated).option("-k", "y"));
   return commands;
@@ -64,7 +65,7 @@ std::vector<lvm::LvmCommand> reinstate_commands(const std::string& group,
   std::vector commands{tags_command(group, lv.name, {}, tags)};
   if (model::find_value(lv.tags, model::kRetiredKey)) return commands;
   commands.front().option("-k", "n");
-  // The tag goes last, because it shows that something is left to do.
+  // The tag is removed last, because after a crash it shows that the volume still needs activation.
   if (!lv.is_active())
     commands.insert(commands.begin(), activate_command(fmt::format("{}/{}", group, lv.name), lv,
                                                        /*ignores_skip=*/true));
@@ -104,7 +105,8 @@ Result<Plan> plan_undelete(const model::VolumeGroup& group, const model::ClassCa
   model::LogicalVolume renamed = *lv;
   renamed.name = request.name;
   renamed.device.reset();
-  // Its former owner would take it for an orphan, and remove it again.
+  // With its owner tag, the volume would look like an orphan, and its former owner would remove it
+  // again.
   std::vector<std::string> outdated = tags_with_key(*lv, model::kOwnerKey);
   std::ranges::move(tags_with_key(*lv, model::kReleaseKey), std::back_inserter(outdated));
   std::vector<std::string> missing;
@@ -114,7 +116,7 @@ Result<Plan> plan_undelete(const model::VolumeGroup& group, const model::ClassCa
     outdated.push_back(model::persistent_volume_tag(record));
     missing.push_back(model::persistent_volume_tag(record.substr(record.find('&') + 1)));
   }
-  // Without the tag, an interrupted return would leave the volume inactive.
+  // Without the removal tag, an interrupted undelete would leave the volume inactive.
   if (tags_with_key(*lv, model::kRemovedKey).empty()) {
     missing.push_back(model::removal_tag({.name = request.name}));
     renamed.tags.push_back(missing.back());
@@ -131,7 +133,8 @@ Result<Plan> plan_release(const model::VolumeGroup& group, const model::ClassCat
                           const model::LogicalVolume& lv) {
   RETURN_IF_ERROR(check_changeable(group, lv));
   RETURN_IF_ERROR(check_no_dependents(group, lv));
-  // Without a class, nothing says that the next volume may see the data.
+  // If the volume has no class, no setting permits the next volume to see its data, so it is
+  // zeroed.
   model::DeviceClass strictest;
   strictest.erase = model::Erase::kZero;
   const model::DeviceClass* const own = model::class_at(catalog, group, lv);

@@ -80,7 +80,7 @@ std::vector<lvm::LvmCommand> removal_commands(const model::VolumeGroup& group,
     if (lv.partial || model::needs_partial_activation(lv)) command.in_partial_mode();
     return {std::move(command)};
   }
-  // LVM may have to activate a pool.
+  // The removal needs the partial mode too, because LVM may have to activate the volume's pool.
   if (model::needs_partial_activation(lv))
     return {remove_command(group.name, lv.name, udev_sync).in_partial_mode()};
   if (erase == model::Erase::kNone || !can_erase_in_place(group, lv))

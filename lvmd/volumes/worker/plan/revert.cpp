@@ -23,8 +23,9 @@
 namespace lvmd::volumes::worker {
 namespace {
 
+// The time of a request may differ from the host's clock by at most this much.
 constexpr std::int64_t kRevertValiditySeconds = 120;
-// LVM accepts 63 arguments.
+// LVM accepts at most 63 arguments, and the command needs some of them for other purposes.
 constexpr std::size_t kTagsPerCommand = 48;
 
 std::string reverted_tag(const RevertRequest& request) {
@@ -32,8 +33,9 @@ std::string reverted_tag(const RevertRequest& request) {
 }
 
 bool is_snapshot_of(const model::LogicalVolume& other, const model::LogicalVolume& lv) {
-  return !other.writable && other.pool == lv.pool && !model::has_reserved_name(other) &&
-         (other.origin == lv.name || model::lineage_of(other) == model::lineage_of(lv));
+  if (other.writable || other.pool != lv.pool || model::has_reserved_name(other)) return false;
+  // A revert replaces the origin, so only the lineage identifies the snapshots from before it.
+  return other.origin == lv.name || model::lineage_of(other) == model::lineage_of(lv);
 }
 
 Result<const model::LogicalVolume*> find_own_snapshot(const model::VolumeGroup& group,
@@ -66,6 +68,11 @@ Result<const model::LogicalVolume*> find_own_snapshot(const model::VolumeGroup& 
   return snapshot;
 }
 
+bool is_outdated_by_revert(std::string_view key) {
+  return key == model::kModeKey || key == model::kFileSystemKey || key == model::kRevertedKey ||
+         key == model::kLineageKey || key == model::kDamagedKey;
+}
+
 // The volume keeps its tags, except those that describe its content.
 std::vector<std::string> tags_after(const model::LogicalVolume& lv,
                                     const model::LogicalVolume& snapshot,
@@ -77,10 +84,7 @@ std::vector<std::string> tags_after(const model::LogicalVolume& lv,
   tags.push_back(reverted_tag(request));
   tags.push_back(model::private_tag(model::kLineageKey, model::lineage_of(lv)));
   for (const std::string& tag : lv.tags)
-    if (const std::string_view key = model::private_key(tag);
-        key != model::kModeKey && key != model::kFileSystemKey && key != model::kRevertedKey &&
-        key != model::kLineageKey && key != model::kDamagedKey)
-      tags.push_back(tag);
+    if (!is_outdated_by_revert(model::private_key(tag))) tags.push_back(tag);
   return tags;
 }
 
@@ -111,7 +115,8 @@ void add_copy(Plan& plan, const model::VolumeGroup& group, const model::LogicalV
     plan.commands.push_back(activate_command(path, pool));
     plan.commands.push_back(lvm::LvmCommand{refresh}.with_pool_threshold(kUnusualPercent));
   }
-  // Nor does it create anything above the threshold of lvm.conf. The refresh restores that.
+  // LVM also creates nothing in a pool whose usage is above the threshold of lvm.conf. So the copy
+  // runs with a threshold of 100 %, and the refresh then restores the configured one.
   if (may_exceed_threshold(pool)) {
     plan.commands.push_back(copy.with_pool_threshold(100));
     plan.commands.push_back(refresh);
@@ -145,10 +150,10 @@ Result<Plan> plan_revert_attempt(const model::VolumeGroup& group,
         .about("request_time", request.request_time);
   };
   const UnixTime time = parse_time(request.request_time).value_or(UnixTime{});
-  // A recorded time in the future is from a clock that has been corrected since.
-  if (const auto last = parse_time(model::find_value(lv->tags, model::kRevertKey).value_or(""));
-      last && time <= *last && last->seconds <= request.now + kRevertValiditySeconds)
-    return refuse("is not newer than the last attempt");
+  const auto last = parse_time(model::find_value(lv->tags, model::kRevertKey).value_or(""));
+  // A recorded time in the future is ignored, because it is from a clock that was corrected since.
+  const bool is_last_plausible = last && last->seconds <= request.now + kRevertValiditySeconds;
+  if (is_last_plausible && time <= *last) return refuse("is not newer than the last attempt");
   if (std::abs(time.seconds - request.now) > kRevertValiditySeconds)
     return refuse("is not within two minutes of the host's clock");
   return plan_tags(group, catalog,
@@ -185,7 +190,8 @@ Result<Plan> plan_revert(const model::VolumeGroup& group, const model::ClassCata
       .metadata_increase = model::max_metadata_bytes(tags, 1)};
   RETURN_IF_ERROR(model::check_metadata_space(group, plan.metadata_increase));
 
-  // This fails if the volume has been opened since the check, and nothing can open it afterwards.
+  // The deactivation comes first. It fails if the volume has been opened since the check, and
+  // nothing can open the volume afterwards.
   const std::string path = fmt::format("{}/{}", group.name, lv->name);
   plan.commands.push_back(deactivate_command(path));
   add_copy(plan, group, *lv, *snapshot, tags);

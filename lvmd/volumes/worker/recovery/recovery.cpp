@@ -12,14 +12,10 @@
 
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
-#include "lvmd/lvm/devmapper/group_devices.hpp"
 #include "lvmd/model/layout.hpp"
 #include "lvmd/model/lvcreate_arguments.hpp"
 #include "lvmd/volumes/worker/erasure/reclaim.hpp"
-#include "lvmd/volumes/worker/execution/device_checks.hpp"
-#include "lvmd/volumes/worker/execution/kernel_state.hpp"
 #include "lvmd/volumes/worker/execution/new_volume.hpp"
-#include "lvmd/volumes/worker/execution/volume_node.hpp"
 #include "lvmd/volumes/worker/plan/commands.hpp"
 #include "lvmd/volumes/worker/plan/kept.hpp"
 #include "lvmd/volumes/worker/plan/removal.hpp"
@@ -30,8 +26,6 @@ namespace {
 
 // More steps than an intent normally needs. If they do not suffice, the next attempt continues.
 constexpr int kMaxSteps = 6;
-// The kernel reads or writes a pool's metadata when its device is resumed or removed.
-constexpr std::chrono::seconds kDeviceTimeout{10};
 constexpr std::chrono::seconds kLockWait{5};
 constexpr std::chrono::milliseconds kLockInterval{100};
 constexpr std::chrono::seconds kFirstRetry{2};
@@ -39,7 +33,7 @@ constexpr std::chrono::seconds kLongestRetry{60};
 
 enum class Progress { kSettled, kContinue };
 
-Result<Progress> run(LvmExecutor& executor, const lvm::LvmCommand& command) {
+Result<Progress> run(RecoveryExecutor& executor, const lvm::LvmCommand& command) {
   RETURN_IF_ERROR(executor.run(command));
   return Progress::kContinue;
 }
@@ -50,12 +44,11 @@ Result<Progress> settled_if(const Status& status) {
 }
 
 // Loads the size from the metadata into the kernel. Never shrinks a device, which would lose data.
-Result<Progress> load_size(const model::LogicalVolume& lv, LvmExecutor& executor) {
+Result<Progress> load_size(const model::LogicalVolume& lv, RecoveryExecutor& executor) {
   if (!lv.is_active()) return Progress::kSettled;
-  const bool is_smaller = device_size(*lv.device).value_or(lv.size) < lv.size;
-  if (is_smaller || lv.device->suspended)
+  if (executor.is_device_too_small(lv) || lv.device->suspended)
     RETURN_IF_ERROR(executor.run(refresh_command(executor.path(lv.name), lv)));
-  return settled_if(check_device_size(lv));
+  return settled_if(executor.check_device_size(lv));
 }
 
 // While LVM wipes a new sub-LV, such as a mirror log, the sub-LV is a separate visible volume.
@@ -70,15 +63,15 @@ const model::LogicalVolume* find_unattached_part(const model::VolumeGroup& group
 }
 
 Result<Progress> reinstate(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                           LvmExecutor& executor) {
+                           RecoveryExecutor& executor) {
   const std::vector<lvm::LvmCommand> commands = reinstate_commands(group.name, lv);
   return commands.empty() ? Progress::kSettled : run(executor, commands.front());
 }
 
 Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                        const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
+                        const Intent& intent, RecoveryExecutor& executor) {
   Status removable = check_no_dependents(group, lv);
-  if (removable) removable = check_unused(group, lv);
+  if (removable) removable = executor.check_unused(group, lv);
   if (!removable) {
     // The client received no response and repeats its request.
     if (intent.kind == Intent::Kind::kRemove && removable.error().code == Code::kFailedPrecondition)
@@ -88,15 +81,15 @@ Result<Progress> remove(const model::VolumeGroup& group, const model::LogicalVol
                  : run(executor, activate_command(executor.path(lv.name), lv));
     return std::unexpected(removable.error());
   }
-  RETURN_IF_ERROR(undo_thick_snapshot(reader, executor, group, lv.name, lv.origin));
+  RETURN_IF_ERROR(executor.undo_thick_snapshot(group, lv.name, lv.origin));
   Result<Progress> removed = Progress::kContinue;
   // A volume that was to be kept is never destroyed instead, even if a disk is missing now.
   for (const lvm::LvmCommand& command : intent.keep.empty()
                                             ? removal_commands(group, lv, intent.erase)
                                             : keep_commands(group, lv, intent.keep))
     if (removed) removed = run(executor, command);
-  if (const model::VgState after = reader.read(); removed && after.group) {
-    if (after.group->find(lv.name) == nullptr) remove_links(lv, executor);
+  if (const model::VgState after = executor.read(); removed && after.group) {
+    if (after.group->find(lv.name) == nullptr) executor.remove_links(lv);
     RETURN_IF_ERROR(check_no_volume_lost(group, *after.group, lv));
   }
   return removed;
@@ -126,30 +119,29 @@ bool may_be_half_built(const model::LogicalVolume& lv, const model::CreationReco
 
 // Removes a new volume that no client has received.
 Result<Progress> discard(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                         const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
+                         const Intent& intent, RecoveryExecutor& executor) {
   const model::LogicalVolume* const part = find_unattached_part(group, lv);
-  return remove(group, part != nullptr ? *part : lv, intent, reader, executor);
+  return remove(group, part != nullptr ? *part : lv, intent, executor);
 }
 
 // Removes the volume if it cannot be completed; no client has received it (P-INTENT-6). LVM commits
 // a new thin volume before it sends the pool the message that creates it. If that message was not
 // sent, LVM cannot activate the volume, and only lvremove or the next lvcreate sends the message.
 Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalVolume& lv,
-                          const Intent& intent, GroupReader& reader, LvmExecutor& executor) {
+                          const Intent& intent, RecoveryExecutor& executor) {
   // The pool has committed create_snap, but not the transaction ID that follows it. LVM would send
   // create_snap again with each later change of the pool, and fail because the snapshot exists.
   if (const auto* const pool = group.find(lv.pool); intent.kind == Intent::Kind::kSnapshot &&
                                                     lv.is_active() && pool != nullptr &&
                                                     pool->has_pending_message) {
-    RETURN_IF_ERROR(check_unused(group, lv));
-    const auto deleting = executor.report_step("dmsetup message", lv.name, kDeviceTimeout);
-    RETURN_IF_ERROR(undo_snapshot_message(reader, group, lv));
+    RETURN_IF_ERROR(executor.check_unused(group, lv));
+    RETURN_IF_ERROR(executor.undo_snapshot_message(group, lv));
     return Progress::kContinue;
   }
   // Nobody has checked that the source was still flushed and frozen at the snapshot.
   if (const auto* const source = group.find(intent.creation.source);
       source != nullptr && source->writable && source->device && source->device->open_count > 0)
-    return remove(group, lv, intent, reader, executor);
+    return remove(group, lv, intent, executor);
   if (const auto next = next_step(group, lv, intent)) {
     auto done = run(executor, *next);
     if (done || done.error().reason != reason::kLvmFailed) return done;
@@ -157,44 +149,40 @@ Result<Progress> complete(const model::VolumeGroup& group, const model::LogicalV
                              "visible to clients",
                              executor.path(lv.name)),
                  {{log::kVg, group.name}, {log::kLv, lv.name}});
-    return remove(group, lv, intent, reader, executor);
+    return remove(group, lv, intent, executor);
   }
   // LVM commits the attachment of a cache before the device gets its new table.
   if (lv.segment_type.contains("cache"))
     RETURN_IF_ERROR(run(executor, refresh_command(executor.path(lv.name), lv)));
   RETURN_IF_ERROR(load_size(lv, executor));
-  return settled_if(make_ready(lv, intent, executor));
+  return settled_if(executor.make_ready(lv, intent));
 }
 
 // Cleans up after an intent whose volume does not exist.
 Status remove_leftovers(const model::VolumeGroup& group, const Intent& intent,
-                        const model::ClassCatalog& catalog, GroupReader& reader,
-                        LvmExecutor& executor) {
-  RETURN_IF_ERROR(
-      undo_thick_snapshot(reader, executor, group, intent.volume, intent.creation.source));
+                        const model::ClassCatalog& catalog, RecoveryExecutor& executor) {
+  RETURN_IF_ERROR(executor.undo_thick_snapshot(group, intent.volume, intent.creation.source));
   const bool removes = intent.kind == Intent::Kind::kRemove || intent.kind == Intent::Kind::kUndo;
   const std::string path = cache_options(intent.creation, catalog)["cachevol"];
   const model::LogicalVolume* const cache = group.find(path.substr(path.rfind('/') + 1));
   if (!removes && cache == nullptr) return {};
-  const auto removing = executor.report_step("dmsetup remove", intent.volume, kDeviceTimeout);
-  return removes ? remove_stale_devices(reader, group, intent.volume, intent.lv_id)
-                 : undo_cache_attachment(reader, group, intent.volume, *cache);
+  return removes ? executor.remove_stale_devices(group, intent)
+                 : executor.undo_cache_attachment(group, intent.volume, *cache);
 }
 
 Result<Progress> step(const Intent& intent, const IntentLog& intents,
-                      const model::ClassCatalog& catalog, GroupReader& reader,
-                      LvmExecutor& executor) {
-  const model::VgState state = reader.read();
+                      const model::ClassCatalog& catalog, RecoveryExecutor& executor) {
+  const model::VgState state = executor.read();
   if (!state.group) return std::unexpected(state.group.error());
   const model::VolumeGroup& group = *state.group;
   if (group.id != intent.vg_id) return Progress::kSettled;
   if (intent.kind == Intent::Kind::kRevert) {
-    ASSIGN_OR_RETURN(const bool is_settled, recover_revert(group, intent, reader, executor));
+    ASSIGN_OR_RETURN(const bool is_settled, recover_revert(group, intent, executor));
     return is_settled ? Progress::kSettled : Progress::kContinue;
   }
   const model::LogicalVolume* const lv = group.find(intent.volume);
   if (lv == nullptr || !intent.refers_to(*lv))
-    return settled_if(remove_leftovers(group, intent, catalog, reader, executor));
+    return settled_if(remove_leftovers(group, intent, catalog, executor));
   if (intent.kind == Intent::Kind::kUndelete) return reinstate(group, *lv, executor);
   // Loading the size destroys nothing, however old the record is.
   if (intent.kind != Intent::Kind::kResize && !intent.is_recent(group))
@@ -207,49 +195,16 @@ Result<Progress> step(const Intent& intent, const IntentLog& intents,
   const bool is_thick_snapshot = intent.kind == Intent::Kind::kSnapshot && lv->pool.empty();
   if ((intent.kind == Intent::Kind::kCreate || intent.kind == Intent::Kind::kSnapshot) &&
       !is_thick_snapshot && !may_be_half_built(*lv, intent.creation, catalog))
-    return complete(group, *lv, intent, reader, executor);
+    return complete(group, *lv, intent, executor);
   RETURN_IF_ERROR(prepare_removal(intents, group, *lv, intent.erase));
-  return intent.kind == Intent::Kind::kRemove ? remove(group, *lv, intent, reader, executor)
-                                              : discard(group, *lv, intent, reader, executor);
-}
-
-// Returns false if another process holds LVM's lock, because it may have suspended the devices.
-bool resume_interrupted(GroupReader& reader, const std::string& volume_group,
-                        const std::vector<Intent>& intents,
-                        const std::set<std::string, std::less<>>& pools) {
-  std::map<std::string, std::set<std::string, std::less<>>> volumes_by_group_id;
-  for (const Intent& intent : intents) {
-    auto& volumes = volumes_by_group_id[intent.vg_id];
-    volumes.insert(pools.begin(), pools.end());
-    volumes.insert(intent.volume);
-    if (!intent.creation.source.empty()) volumes.insert(intent.creation.source);
-  }
-  if (volumes_by_group_id.empty()) return true;
-  const auto lock = reader.try_lock_vg();
-  if (lock && !*lock) return false;
-  for (const auto& [group_id, volumes] : volumes_by_group_id) {
-    const auto resumed = lock ? devmapper::resume_volumes(volume_group, group_id, volumes)
-                              : Result<std::vector<std::string>>{std::unexpected(lock.error())};
-    if (!resumed) {
-      log::warning(fmt::format("cannot resume the devices that an interrupted change of volume "
-                               "group {} may have left suspended: {}",
-                               volume_group, resumed.error().message),
-                   {{log::kVg, volume_group}});
-      continue;
-    }
-    for (const std::string& device : *resumed)
-      log::notice(fmt::format("{} was left suspended by an interrupted change, which blocked all "
-                              "reads and writes: resumed it",
-                              device),
-                  {{log::kVg, volume_group}});
-  }
-  return true;
+  return intent.kind == Intent::Kind::kRemove ? remove(group, *lv, intent, executor)
+                                              : discard(group, *lv, intent, executor);
 }
 
 Status settle(const Intent& intent, const IntentLog& intents, const model::ClassCatalog& catalog,
-              GroupReader& group, LvmExecutor& executor) {
+              RecoveryExecutor& executor) {
   for (int count = 0; count < kMaxSteps; ++count) {
-    ASSIGN_OR_RETURN(const auto progress, step(intent, intents, catalog, group, executor));
+    ASSIGN_OR_RETURN(const auto progress, step(intent, intents, catalog, executor));
     if (progress == Progress::kSettled) return {};
   }
   return fail(Code::kInternal, "{} of {} is not finished after {} steps", to_string(intent.kind),
@@ -267,18 +222,21 @@ std::set<std::string, std::less<>> Recovery::pools() const {
 }
 
 void Recovery::resume(std::chrono::milliseconds lock_wait) {
-  std::vector<Intent> intents;
-  for (const auto& [volume, record] : intents_.open_intents())
-    if (record) intents.push_back(*record);
-  resumed_ = intents.empty();
-  if (resumed_) return;
-  const StepDeadline resuming{events_, "dmsetup resume " + executor_.volume_group(),
-                              kDeviceTimeout};
-  const auto deadline = std::chrono::steady_clock::now() + lock_wait;
-  while (!resume_interrupted(group_, executor_.volume_group(), intents, pools())) {
-    if (std::chrono::steady_clock::now() >= deadline) return;
-    std::this_thread::sleep_for(kLockInterval);
+  std::map<std::string, RecoveryExecutor::Names> volumes_by_group_id;
+  for (const auto& [volume, intent] : intents_.open_intents()) {
+    if (!intent) continue;
+    RecoveryExecutor::Names& volumes = volumes_by_group_id[intent->vg_id];
+    volumes.merge(pools());
+    volumes.insert(intent->volume);
+    if (!intent->creation.source.empty()) volumes.insert(intent->creation.source);
   }
+  resumed_ = false;
+  const auto deadline = std::chrono::steady_clock::now() + lock_wait;
+  for (const auto& [group_id, volumes] : volumes_by_group_id)
+    while (!executor_.resume(group_id, volumes)) {
+      if (std::chrono::steady_clock::now() >= deadline) return;
+      std::this_thread::sleep_for(kLockInterval);
+    }
   resumed_ = true;
 }
 
@@ -295,8 +253,7 @@ void Recovery::undo_partial_activations(const model::VolumeGroup& group) {
     const model::LogicalVolume* const lv = group.find(name);
     if (lv == nullptr || lv->is_active()) continue;
     const bool is_new = std::ranges::count(intents_.hidden(), name) != 0;
-    const auto removing = executor_.report_step("dmsetup remove", name, kDeviceTimeout);
-    if (const Status undone = undo_partial_activation(group_, group, *lv, is_new); !undone)
+    if (const Status undone = executor_.undo_partial_activation(group, *lv, is_new); !undone)
       failures_[name] =
           fmt::format("cannot undo the incomplete activation of {}: {}. lvmd keeps trying",
                       executor_.path(name), undone.error().message);
@@ -315,7 +272,7 @@ void Recovery::finish_intents() {
           file, executor_.path(volume), record.error().message);
       continue;
     }
-    Status done = settle(*record, intents_, catalog_, group_, executor_);
+    Status done = settle(*record, intents_, catalog_, executor_);
     if (done) done = intents_.end(volume);
     if (done)
       log::notice(fmt::format("recovered the incomplete {} of {}", to_string(record->kind),
@@ -347,12 +304,12 @@ void Recovery::add_warnings(const model::VolumeGroup& group, Failures& warnings)
 void Recovery::run() {
   if (!resumed_) resume(kLockWait);
   failures_.clear();
-  model::VgState state = group_.read();
+  model::VgState state = executor_.read();
   examined_ = state.group.has_value();
   if (examined_) undo_partial_activations(*state.group);
   if (!intents_.empty()) {
     finish_intents();
-    state = group_.read();
+    state = executor_.read();
   }
   Failures warnings = failures_;
   if (state.group) add_warnings(*state.group, warnings);

@@ -11,9 +11,8 @@
 #include "lvmd/model/device_class.hpp"
 #include "lvmd/model/volume_group.hpp"
 #include "lvmd/volumes/worker/execution/event_sink.hpp"
-#include "lvmd/volumes/worker/execution/group_reader.hpp"
 #include "lvmd/volumes/worker/execution/intent_log.hpp"
-#include "lvmd/volumes/worker/execution/lvm_executor.hpp"
+#include "lvmd/volumes/worker/recovery/executor.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -23,9 +22,9 @@ class Recovery {
   // Error messages by the name of the volume or thin pool.
   using Failures = std::map<std::string, std::string, std::less<>>;
 
-  Recovery(const model::ClassCatalog& catalog, IntentLog& intents, GroupReader& group,
-           LvmExecutor& executor, WorkerEventSink& events)
-      : catalog_(catalog), intents_(intents), group_(group), executor_(executor), events_(events) {}
+  Recovery(const model::ClassCatalog& catalog, IntentLog& intents, RecoveryExecutor& executor,
+           WorkerEventSink& events)
+      : catalog_(catalog), intents_(intents), executor_(executor), events_(events) {}
 
   // Resumes the devices that interrupted changes may have left suspended (P-INTENT-4). Runs no LVM
   // command. If another process holds LVM's lock for longer than `lock_wait`, the next run()
@@ -64,8 +63,7 @@ class Recovery {
 
   const model::ClassCatalog& catalog_;
   IntentLog& intents_;
-  GroupReader& group_;
-  LvmExecutor& executor_;
+  RecoveryExecutor& executor_;
   WorkerEventSink& events_;
   // True if the last resume() was not blocked by LVM's lock.
   bool resumed_ = false;

@@ -1,9 +1,8 @@
 // Recovers from an interrupted revert [P-REVERT-3].
 #pragma once
 
-#include "lvmd/volumes/worker/execution/group_reader.hpp"
-#include "lvmd/volumes/worker/execution/lvm_executor.hpp"
 #include "lvmd/volumes/worker/plan/intent.hpp"
+#include "lvmd/volumes/worker/recovery/executor.hpp"
 
 namespace lvmd::volumes::worker {
 
@@ -11,6 +10,6 @@ namespace lvmd::volumes::worker {
 // since. Otherwise completes it. Returns true when nothing is left to do, and false after a change
 // of `group`. Destroys no data of a client, however old the intent is.
 [[nodiscard]] Result<bool> recover_revert(const model::VolumeGroup& group, const Intent& intent,
-                                          GroupReader& reader, LvmExecutor& executor);
+                                          RecoveryExecutor& executor);
 
 }  // namespace lvmd::volumes::worker

@@ -50,7 +50,8 @@ class Flusher {
   // Returns FailedPrecondition for a write error.
   Status run(FlushMode mode) {
     RETURN_IF_ERROR(lock_record());
-    // The worker's own lock ends if it gives up or dies, and a throttled freeze could take hours.
+    // The worker has lifted the IO limits too, but only until it gives up or dies. With the limits,
+    // a freeze could take hours.
     const auto lifted = cgroup::LiftedLimits::lift({}, lv_);
     RETURN_IF_ERROR(thaw());
     const Status done = mode == FlushMode::kThaw ? Status{} : serve(mode);
@@ -74,7 +75,7 @@ class Flusher {
     }
   }
 
-  // The size of the file holds this bit, so that a full /run does not prevent it.
+  // A file size of 1 means frozen. Unlike a write, changing the size also works if /run is full.
   Status record_frozen(bool frozen) {
     if (::ftruncate(record_.get(), frozen ? 1 : 0) != 0) return failed("record the freeze");
     return {};
@@ -101,7 +102,7 @@ class Flusher {
     return {};
   }
 
-  // The writers continue meanwhile. This keeps the freeze short.
+  // Writes the cached data while the writers still run, so that the freeze afterwards is short.
   //
   // The kernel reports a write error once, and a flusher that is killed while it waits in syncfs(2)
   // or fsync(2) would take the report with it. So the flusher waits only in calls that leave the
@@ -120,12 +121,16 @@ class Flusher {
       return write_error();
     }
     // This finds a file system that is read-only after an error, which syncfs(2) skips.
-    if (root_) return ::fsync(root_.get()) == 0 || errno == EINVAL ? Status{} : write_error();
-    // The range is beyond the end of any volume, but the result is that of the whole one.
+    if (root_) {
+      if (::fsync(root_.get()) != 0 && errno != EINVAL) return write_error();
+      return {};
+    }
+    // The range is beyond the end of any volume, so the call does not wait. It still reports the
+    // write errors of the whole volume.
     constexpr off_t kBeyond = off_t{1} << 62U;
-    return ::sync_file_range(device_.get(), kBeyond, 1, SYNC_FILE_RANGE_WAIT_BEFORE) == 0
-               ? Status{}
-               : write_error();
+    if (::sync_file_range(device_.get(), kBeyond, 1, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
+      return write_error();
+    return {};
   }
 
   Status check_file_system() { return ::syncfs(root_.get()) == 0 ? Status{} : write_error(); }

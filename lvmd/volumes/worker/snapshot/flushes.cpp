@@ -18,7 +18,7 @@
 namespace lvmd::volumes::worker {
 namespace {
 
-// After this time, the health check names a flush.
+// The health check warns about a flush that takes longer than this.
 constexpr std::chrono::seconds kSlowFlush{10};
 constexpr std::chrono::seconds kThawRetry{5};
 
@@ -64,7 +64,8 @@ const Flushes::Flush* Flushes::find(const std::string& source) const {
 Result<bool> Flushes::start(const model::LogicalVolume& source, const model::DeviceState& device) {
   if (!source.writable) return true;
   const dev_t number = makedev(device.major, device.minor);
-  // The last close has written the cache, and emptied it.
+  // A closed volume needs no flush, because the kernel writes and drops its cache at the last
+  // close.
   if (device.open_count == 0) {
     forget_fault(Fault::kLostWrites, dm_uuid_of(number));
     return true;

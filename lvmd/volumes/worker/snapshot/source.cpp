@@ -25,7 +25,8 @@ std::string subdirectory_with(const char* directory, const std::string& path) {
   return {};
 }
 
-// stat(2) cannot tell, because btrfs has another device number for each subvolume.
+// Looks up the mount of `fd` in /proc. stat(2) cannot identify the file system, because btrfs has
+// another device number for each subvolume.
 bool is_on_file_system(int fd, filesystem::DeviceNumber file_system) {
   std::ifstream descriptor{fmt::format("/proc/self/fdinfo/{}", fd)};
   std::string mount_id;
