@@ -1,4 +1,4 @@
-"""`./dev demo` shows the life of a logical volume, from an empty disk to its removal.
+"""`./dev demo` drives lvmd with lvmctl, with gRPC and with the reconciler, from an empty disk.
 `./dev demo snapshot` backs up a volume, loses it and restores it. `./dev demo cluster` shows the life
 of a claim in a Kubernetes cluster, and `./dev demo move` its move to another node."""
 
@@ -20,17 +20,16 @@ from .vm_command import write_through
 
 _VOLUME, _SNAPSHOT, _CLUSTER, _MOVE = "volume", "snapshot", "cluster", "move"
 _SCRIPTS = {_VOLUME: "demo.sh", _SNAPSHOT: "snapshot.sh"}
-_UNUSED = (*build.TEST_PROGRAMS, "*/csi-controller", "*/lvmd-reconciler", "*/lvmd-release-staging",
-           "*/grpcurl")
+_UNUSED = (*build.TEST_PROGRAMS, "*/csi-controller", "*/lvmd-release-staging")
 _TREES = {
     _VOLUME: build.Tree(CACHE / "install-demo", without=(*_UNUSED, "*/restic", "*-mover")),
-    _SNAPSHOT: build.Tree(CACHE / "install-demo", without=_UNUSED),
+    _SNAPSHOT: build.Tree(CACHE / "install-demo", without=(*_UNUSED, "*/lvmd-reconciler", "*/grpcurl")),
     _CLUSTER: build.Tree(without=("*-tests", "*/torture-client", "*/bench/*", "/usr/bin/lvmctl")),
     _MOVE: build.Tree(without=("*-tests", "*/torture-client", "*/bench/*")),
 }
 # What a demo builds, and the minutes of its first run and of later runs with two CPUs.
 _PLANS = {
-    _VOLUME: ("lvmd and lvmctl", "6 to 12", "less than a minute"),
+    _VOLUME: ("lvmd, lvmctl, the reconciler and grpcurl", "8 to 15", "about a minute"),
     _SNAPSHOT: ("lvmd, lvmctl and restic", "11 to 20", "five to eight minutes"),
     _CLUSTER: ("lvmd and Kubernetes", "18 to 36", "about five minutes"),
     _MOVE: ("lvmd and Kubernetes", "25 to 45", "eight to fifteen minutes"),
@@ -43,8 +42,8 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "demo",
         help="create a volume and its snapshot, restore a lost volume from its backup, or use a claim "
         "in a Kubernetes cluster",
-        description="volume: sets up a host with lvmctl, creates and expands a volume, "
-        "and snapshots and removes it. snapshot: mounts a volume, writes files, backs it "
+        description="volume: sets up a host with lvmctl, expands and snapshots a volume, calls lvmd "
+        "with grpcurl, lets the reconciler follow a manifest, and undoes a removal. snapshot: mounts a volume, writes files, backs it "
         "up, destroys it, restores it and compares. cluster: starts a Kubernetes cluster, and shows "
         "a claim with a pod, growth, a snapshot, a clone and the deletion. move: retires one of two "
         "nodes while a pod writes. Each runs in the test VM.",
