@@ -19,7 +19,8 @@ namespace lvmd::client {
 // The time between the beginnings of the rounds of a synced target.
 inline constexpr std::chrono::seconds kRoundInterval{30};
 
-// Returns FailedPrecondition, with the reason, if the target cannot hold the source of the offer.
+// Returns FailedPrecondition, with the reason, if the target cannot hold the source of the offer,
+// for example because its sectors have another size [P-MOVE-7].
 [[nodiscard]] Status check_fits(const v1::MoveState& target, const v1::RoundOffer& offer);
 
 // One volume of a move. Not thread-safe. Errors are those of lvmd, unless a function says

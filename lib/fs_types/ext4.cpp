@@ -96,8 +96,9 @@ bool is_journal_empty(const Device& volume) {
   return start == std::string::npos || text[start] == '0';
 }
 
-// If an unmount cannot empty the journal, Linux 6.12 records an error, but clears needs_recovery.
-// The next mount would then discard the journal, with changes that fsync(2) has confirmed.
+// If an unmount cannot empty the journal, Linux can record an error, but still clear
+// needs_recovery. The next mount would then discard the journal, with changes that fsync(2) has
+// confirmed.
 Status keep_journal(const Device& volume) {
   ASSIGN_OR_RETURN(auto superblock, read_superblock(volume));
   if (!requires_fsck(superblock) || needs_recovery(superblock) ||

@@ -11,7 +11,7 @@ namespace lvmd::cli {
 // An error without a message only sets the exit code: the output already shows the problem.
 [[nodiscard]] Status show_status(const GlobalOptions& global, bool watch);
 // Also writes an archive to the path `bundle` unless that is empty. `objects` is empty, or
-// a file for problems_of_objects().
+// the file of `--objects`, with a cluster's objects from `kubectl get`, which are then checked too.
 [[nodiscard]] Status doctor(const GlobalOptions& global, const std::string& bundle,
                             const std::string& objects);
 

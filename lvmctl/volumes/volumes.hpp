@@ -76,8 +76,9 @@ struct MountOptions {
 inline constexpr std::string_view kTemporaryTag = "lvmctl-backup=";
 [[nodiscard]] bool is_temporary(const v1::VolumeStatus& volume);
 
-// Refuses to change a volume behind the back of Kubernetes or of the host's administrator.
-// `instead` is what to do with its claim.
+// Returns FailedPrecondition for a volume that belongs to a claim or an object, or that lvmd did
+// not create, unless the user has passed --force. `instead` is the verb for the advice, as in
+// "delete the claim instead".
 [[nodiscard]] Status check_is_ours(const Volume& volume, bool force, std::string_view instead);
 
 // Prints the result of a change: `sentence` for people, or the volume's name, JSON or YAML.
@@ -85,7 +86,7 @@ inline constexpr std::string_view kTemporaryTag = "lvmctl-backup=";
                             const client::VolumeName& volume, std::string_view sentence);
 
 // Creates a snapshot ("ro") or a clone ("rw") of a thin volume. A size of 0 is that of the source.
-// It gets the `tag`. With the id of a `backup`, the snapshot is temporary, so lvmd removes it
+// The copy gets the `tag`. With the id of a `backup`, the snapshot is temporary, so lvmd removes it
 // [P-SNAP-18], and the volume may be thick.
 [[nodiscard]] Status copy(Daemon& daemon, const Volume& source, const std::string& name,
                           const client::AccessType& access_type, std::uint64_t size_bytes,
@@ -93,8 +94,8 @@ inline constexpr std::string_view kTemporaryTag = "lvmctl-backup=";
 
 [[nodiscard]] Status remove(Daemon& daemon, const client::VolumeName& volume);
 
-// Returns InvalidArgument unless `name` is a UUID. udev reads every other volume, and must not read
-// what a pod wrote to a raw block volume.
+// Returns InvalidArgument unless `name` is a UUID. lvmd's udev rule hides only volumes with such
+// names, and udev must not read what a pod wrote to a raw block volume.
 [[nodiscard]] Status check_name_for_raw_block(std::string_view name);
 
 }  // namespace lvmd::cli

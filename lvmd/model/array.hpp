@@ -86,7 +86,8 @@ struct Array {
   // The result of the last check.
   std::uint64_t mismatched_sectors = 0;
   std::vector<ArrayMember> members{};
-  // It runs neither on a member that was in sync last, nor on a new copy of one.
+  // The array has started with a stale disk: none of its working members was in sync when lvmd last
+  // saw it, or is a new copy of such a member.
   bool is_outdated = false;
 
   [[nodiscard]] std::size_t count(ArrayMember::State state) const;

@@ -2,6 +2,7 @@
 // report tells a case from the others. No other file looks into that text. All functions are pure.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,5 +20,16 @@ namespace lvmd::model {
 
 // True if the output of `dmsetup info --columns` lists no device.
 [[nodiscard]] bool reports_no_devices(std::string_view output);
+
+// True if a line of LVM's standard error is a warning, and not an error.
+[[nodiscard]] bool is_warning(std::string_view line);
+
+// A device that LVM ignores, because another one has the same PV UUID.
+struct DuplicatePv {
+  std::string device;
+  std::string pv_id;
+};
+// Returns nullopt unless the line is LVM's warning about such a device.
+[[nodiscard]] std::optional<DuplicatePv> reported_duplicate(std::string_view line);
 
 }  // namespace lvmd::model

@@ -60,6 +60,9 @@ struct MetadataCopies {
   // One message for each unreadable or outdated copy, with the device and the reason. Unset if the
   // copies were not verified.
   std::optional<std::vector<std::string>> damaged{};
+  // Those of these messages whose copy is intact, but older than another one. This field is not
+  // sent to other processes.
+  std::vector<std::string> outdated{};
 
   friend bool operator==(const MetadataCopies&, const MetadataCopies&) = default;
 };

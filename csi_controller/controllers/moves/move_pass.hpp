@@ -32,8 +32,10 @@ class MovePass {
  private:
   [[nodiscard]] Status observe_claims();
   [[nodiscard]] Status observe_claim(ClaimObserved& seen);
+  // Reads a claim whose move has not begun, and fills its record.
   [[nodiscard]] Status observe_candidate(ClaimObserved& seen);
   [[nodiscard]] Status observe_pods(ClaimObserved& seen);
+  // Returns why this volume cannot move to the target, or "" if it can.
   [[nodiscard]] std::string why_unfit(const LogicalVolume& source) const;
 
   [[nodiscard]] Status write_move(const MovePlan& plan);

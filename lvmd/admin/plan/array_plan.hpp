@@ -30,15 +30,19 @@ struct MemberId {
 [[nodiscard]] Status check_new_member(const model::Array& array, const Disk& disk,
                                       const std::string& path, const model::ArrayMember* leaving);
 
-// Overwrites the disk. `label` is its name in the request.
+// Adds the disk with the device node `node` to the array, which overwrites it. `label` is the name
+// that the user has given for it.
 [[nodiscard]] Step add_member_step(const model::Array& array, const std::string& node,
                                    const std::string& label);
+// Waits until md has finished copying in these arrays.
 [[nodiscard]] Step wait_step(const std::set<std::string>& array_ids);
 
 // `disk remove`, or with options.new_disk, `disk replace`.
 [[nodiscard]] Result<Steps> plan_member_removal(const GroupState& state, const MemberId& id,
                                                 const cli::DiskOptions& options);
+// `disk reattach`: brings a disk that has returned back into its array.
 [[nodiscard]] Result<Steps> plan_member_return(const GroupState& state, const MemberId& id);
+// `disk choose`: decides which member's data counts after the array has started with a stale one.
 // `state` must have the segments, and the users of all volumes. A stale disk beside other PVs needs
 // `force`.
 [[nodiscard]] Result<Steps> plan_choice(const GroupState& state, const MemberId& id, bool force);

@@ -17,6 +17,7 @@
 #include "lib/base/split.hpp"
 #include "lib/base/unique_fd.hpp"
 #include "lvmd/lvm/command/lvm_session.hpp"
+#include "lvmd/model/lvm_messages.hpp"
 
 namespace lvmd::lvm {
 
@@ -47,7 +48,7 @@ LvmCommand with_settings(const LvmCommand& command) {
 
 void log_warnings(const LvmCommand& command, const LvmOutcome& outcome) {
   for (const std::string& line : outcome.printed)
-    if (line.starts_with("WARNING")) log::debug(fmt::format("{}: {}", command.summary(), line));
+    if (model::is_warning(line)) log::debug(fmt::format("{}: {}", command.summary(), line));
 }
 
 namespace {
@@ -75,7 +76,7 @@ std::vector<std::string> lines_of(std::string_view text) {
 LvmOutcome outcome_of(const ExitStatus& status, std::string_view out, std::string_view err) {
   LvmOutcome outcome{.printed = lines_of(out)};
   for (std::string& line : lines_of(err))
-    (line.starts_with("WARNING") ? outcome.printed : outcome.errors).push_back(std::move(line));
+    (model::is_warning(line) ? outcome.printed : outcome.errors).push_back(std::move(line));
   outcome.exit_code = status.signal != 0 ? 128 + status.signal : status.code;
   if (status.signal != 0)
     outcome.errors.push_back(fmt::format("killed by signal {}", status.signal));

@@ -176,6 +176,7 @@ Result<MetadataPtr> MetadataReader::read(std::span<const std::string> devices,
 model::MetadataCopies MetadataReader::copies() const {
   model::MetadataCopies copies;
   std::vector<std::string> damaged = damaged_texts_;
+  std::vector<std::string> outdated;
   std::uint64_t longest = std::numeric_limits<std::uint64_t>::max();
   for (const ScannedDevice& device : last_scan_.devices)
     for (const ScannedArea& area : device.areas) {
@@ -184,15 +185,20 @@ model::MetadataCopies MetadataReader::copies() const {
       } else if (area.header->text) {
         longest = std::min(longest, max_text_size(*area.header));
         const TextKey key = key_of(*area.header->text);
-        if (key != newest_ && std::ranges::find(keys_, key) != keys_.end())
-          damaged.push_back(fmt::format("{}: metadata area at {}: {}", device.path,
-                                        area.range.offset, kOutdatedCopy));
+        if (key == newest_ || std::ranges::find(keys_, key) == keys_.end()) continue;
+        outdated.push_back(
+            fmt::format("{}: metadata area at {}: this copy of the metadata is outdated",
+                        device.path, area.range.offset));
+        damaged.push_back(outdated.back());
       }
     }
   if (longest != std::numeric_limits<std::uint64_t>::max())
     copies = {.max_text_size = {longest},
               .free = {longest > newest_.first ? longest - newest_.first : 0}};
-  if (copy_policy_ == CopyPolicy::kVerifyAll) copies.damaged = std::move(damaged);
+  if (copy_policy_ == CopyPolicy::kVerifyAll) {
+    copies.damaged = std::move(damaged);
+    copies.outdated = std::move(outdated);
+  }
   return copies;
 }
 

@@ -29,9 +29,6 @@ namespace lvmd::metadata {
 // The reader returns the same object while the VG is unchanged, so callers can compare pointers.
 using MetadataPtr = std::shared_ptr<const VolumeGroupMetadata>;
 
-// The end of the message for a copy that is intact, but older than another one.
-inline constexpr std::string_view kOutdatedCopy = "this copy of the metadata is outdated";
-
 // Use one reader per volume group. Not thread-safe.
 class MetadataReader {
  public:

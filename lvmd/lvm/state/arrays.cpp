@@ -60,6 +60,7 @@ ArrayMember read_member(const SysfsPath& directory, const std::string& version) 
   member.responds = superblock.has_value();
   if (superblock) member.id = superblock->member_id;
   const std::uint64_t offset = member.data_offset.value / model::kSectorSize;
+  // md counts sectors from the start of the disk, and the model from the start of the data.
   std::istringstream ranges{read_text(directory / "bad_blocks")};
   for (model::SectorRange range; ranges >> range.first >> range.count;)
     member.bad_blocks.push_back({range.first - std::min(offset, range.first), range.count});
@@ -120,6 +121,7 @@ UniqueFd lock_record(const std::string& array_id) {
   return lock;
 }
 
+// Reads the array from sysfs, and updates its record of members on the root disk.
 Array read_array(const SysfsPath& disk) {
   constexpr std::uint64_t kKiB = 1024;
   const SysfsPath md = disk / "md";
@@ -132,15 +134,16 @@ Array read_array(const SysfsPath& disk) {
               .action = action_of(first_line(md / "sync_action")),
               .mismatched_sectors = number_in(md / "mismatch_cnt")};
   std::erase(array.id, '-');
-  const bool is_recorded = !array.id.empty() && array.metadata.starts_with("1.");
+  const bool can_have_record = !array.id.empty() && array.metadata.starts_with("1.");
   // The kernel does not know the UUID of an array whose metadata mdadm manages.
   if (array.id.find_first_not_of('0') == std::string::npos) array.id = disk.filename();
-  const UniqueFd lock = is_recorded ? lock_record(array.id) : UniqueFd{};
+  const UniqueFd lock = can_have_record ? lock_record(array.id) : UniqueFd{};
   for (const SysfsPath& entry : entries_of(md))
     if (entry.filename().string().starts_with("dev-") && first_line(entry / "slot") != "journal")
       array.members.push_back(read_member(entry, array.metadata));
-  if (!is_recorded) return array;
+  if (!can_have_record) return array;
   apply_record(array, parse_record(read_text(array_record(array.id))));
+  // The old record stays, because it is the proof that the array has stale data.
   if (array.is_outdated) return array;
   if (const Status written = write_record(array); !written)
     log::warning(

@@ -260,23 +260,17 @@ Result<model::VgAccess> parse_access(const ProgramOutput& printed, std::string_v
   if (access.devices.empty())
     return fail(Code::kUnavailable, "volume group {} has no device: all its PVs are missing",
                 volume_group);
-  // "WARNING: Not using device /dev/sdb for PV b3G7...". lvmd's own commands use only the devices
-  // of the group, so LVM would not detect the duplicate and refuse a change there.
-  constexpr std::string_view kNotUsed = "Not using device ";
-  constexpr std::string_view kForPv = " for PV ";
+  // lvmd's own commands use only the devices of the group, so LVM would not detect a duplicate and
+  // refuse a change there.
   for (const std::string& line : split(printed.errors)) {
-    const std::size_t at = line.find(kNotUsed);
-    const std::size_t pv = at == std::string::npos ? at : line.find(kForPv, at);
-    if (pv == std::string::npos) continue;
-    std::string pv_id = line.substr(pv + kForPv.size());
-    while (pv_id.ends_with('.') || pv_id.ends_with(' ')) pv_id.pop_back();
-    const auto used = device_by_pv.find(pv_id);
+    const auto duplicate = model::reported_duplicate(line);
+    if (!duplicate) continue;
+    const auto used = device_by_pv.find(duplicate->pv_id);
     if (used == device_by_pv.end()) continue;
     return fail(Code::kFailedPrecondition,
                 "volume group {}: the devices {} and {} have the same PV id {}: hide one of them "
                 "from LVM",
-                volume_group, used->second,
-                line.substr(at + kNotUsed.size(), pv - at - kNotUsed.size()), pv_id);
+                volume_group, used->second, duplicate->device, duplicate->pv_id);
   }
   std::ranges::sort(access.devices);
   return access;

@@ -9,6 +9,7 @@
 #include "lib/base/log.hpp"
 #include "lib/fs_types/fs_type.hpp"
 #include "lvmd/transfers/mover/block_stream.hpp"
+#include "lvmd/transfers/mover/restic_errors.hpp"
 #include "lvmd/transfers/mover/task.hpp"
 #include "lvmd/transfers/mover/volume.hpp"
 #include "lvmd/transfers/record/location.hpp"
@@ -147,13 +148,10 @@ StepResult<Snapshot> find_or_create_snapshot(const Task& task) {
   for (const Snapshot& snapshot : known)
     if (parse_tags(snapshot.tags).backup_id == task.job.id()) return snapshot;
   if (!known.empty()) {
-    // The parent may be deleted before restic reads it. restic's error then has its short id.
-    constexpr std::size_t kShortId = 8;
     const std::string& parent_id = known.front().id;
     auto created = create_snapshot(task, parent_id);
-    if (created ||
-        !std::string_view{created.error().error.message()}.contains(parent_id.substr(0, kShortId)))
-      return created;
+    // The parent may be deleted before restic reads it.
+    if (created || !is_about_snapshot(created.error().error, parent_id)) return created;
   }
   return create_snapshot(task, {});
 }

@@ -229,4 +229,9 @@ bool is_refused_lock(std::string_view line) {
 
 bool is_refused_removal(std::string_view line) { return line.starts_with("unable to remove"); }
 
+bool is_about_snapshot(const v1::TransferError& error, std::string_view id) {
+  constexpr std::size_t kShortIdLength = 8;
+  return error.message().contains(id.substr(0, kShortIdLength));
+}
+
 }  // namespace lvmd::transfers::mover

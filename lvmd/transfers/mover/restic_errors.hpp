@@ -52,4 +52,7 @@ struct ResticFailure {
 // Returns true if the line says that `restic prune` could not remove a file of the repository.
 [[nodiscard]] bool is_refused_removal(std::string_view line);
 
+// Returns true if restic has named the snapshot with this id in the error.
+[[nodiscard]] bool is_about_snapshot(const v1::TransferError& error, std::string_view id);
+
 }  // namespace lvmd::transfers::mover

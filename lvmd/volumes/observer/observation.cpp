@@ -237,8 +237,10 @@ bool Observation::awaits_new_disk(const model::VolumeGroup& group) {
 
 void Observation::omit_unconfirmed_damage(model::VolumeGroup& group, Clock::time_point now) {
   auto& damaged = group.copies.damaged;
-  const auto is_outdated = [](const std::string& copy) {
-    return copy.ends_with(metadata::kOutdatedCopy);
+  // The field is emptied, so that a copy which is omitted does not count as a change of the state.
+  const auto outdated = std::exchange(group.copies.outdated, {});
+  const auto is_outdated = [&outdated](const std::string& copy) {
+    return std::ranges::count(outdated, copy) != 0;
   };
   if (!damaged || std::ranges::none_of(*damaged, is_outdated)) return outdated_since_.reset();
   if (!outdated_since_) outdated_since_ = now;

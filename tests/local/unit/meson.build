@@ -254,6 +254,7 @@ unit_sources = files(
   'admin/test_disk_plan.cpp',
   'admin/test_repair_plan.cpp',
   'admin/test_setup_plan.cpp',
+  'model/test_lvm_messages.cpp',
 )
 unit_deps = [
   admin_plan_dep,

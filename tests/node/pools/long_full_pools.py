@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 
 import pytest
 
 from tests.node.support.csi_node import ok
 from tests.node.support.lvmctl_host import FAILED, REPOSITORIES, UNAVAILABLE, repository
 from tests.node.support.pool_node import (  # noqa: F401 (fixtures)
-    CLASSES, NO_SPACE_TIMEOUT, PoolHost, host, shared)
+    CLASSES, NO_SPACE_TIMEOUT, PoolHost, host, pool_host, shared)
 
 # Each thin device takes a block of metadata. LVM does not know these numbers.
 _FILL_METADATA = """python3 - <<'END'
@@ -355,9 +356,16 @@ def test_a_pool_that_is_not_active_yet_needs_no_repair(host: PoolHost) -> None:
     assert "repair" not in host.refuses("mount a --format ext4", FAILED, "is starting").errors
 
 
-def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
-    """One volume is throttled, and a service writes the other one while it stops. The cases with
-    a reboot come last, because it resets the settings of the host. [P-GROW-5]"""
+@pytest.fixture
+def new_host() -> Iterator[PoolHost]:
+    """For a case with a reboot, which resets the settings of the host."""
+    with pool_host() as made:
+        yield made
+
+
+def test_a_pool_grows_for_what_a_shutdown_writes(new_host: PoolHost) -> None:
+    """One volume is throttled, and a service writes the other one while it stops. [P-GROW-5]"""
+    host = new_host
     host.reconfigure(CLASSES.replace("limited.slice", "kubepods.slice"))
     host.shell(f"systemctl enable -q lvmd.service; echo 30 >{NO_SPACE_TIMEOUT}; "
                "mkdir -p /var/log/journal; journalctl --flush")
@@ -376,8 +384,9 @@ def test_a_pool_grows_for_what_a_shutdown_writes(host: PoolHost) -> None:
     assert (host.missing(host.open("a", "ext4"), 1500), host.missing(device, 2500)) == (0, 0)
 
 
-def test_a_permanent_mount_keeps_its_journal_over_a_reboot_in_a_full_pool(host: PoolHost) -> None:
+def test_a_permanent_mount_keeps_its_journal_over_a_reboot_in_a_full_pool(new_host: PoolHost) -> None:
     """[P-MOUNT-29]"""
+    host = new_host
     fill_beside_a_journal(host)
     host.shell("systemctl enable -q lvmd.service; echo /dev/vg/a /srv/a ext4 nofail 0 2 >>/etc/fstab")
     entry = re.findall("`/dev/VG/NAME PATH (.*) 0 0`", host.ctl("doctor", FAILED).out)[0]

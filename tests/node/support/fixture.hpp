@@ -1,4 +1,4 @@
-// What the system suite stands on: volume groups on the VM's data disks, the configuration that the
+// What the suite `node` stands on: volume groups on the VM's data disks, the configuration that the
 // contract tests ask for (tests/support/contract/README.md), and lvmd as its unit starts it.
 #pragma once
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -136,8 +137,8 @@ class PoolHost(AttributesHost):
             self.restart()
 
 
-@pytest.fixture(scope="module")
-def shared() -> Iterator[PoolHost]:
+@contextmanager
+def pool_host() -> Iterator[PoolHost]:
     with machine() as vm:
         prepared = PoolHost(vm)
         prepared.shell(_GROUP)
@@ -145,6 +146,12 @@ def shared() -> Iterator[PoolHost]:
         prepared.write(CONFIG, CLASSES)
         prepared.shell("systemctl start lvmd.socket lvmd-ro.socket lvmd.service")
         prepared.await_health()
+        yield prepared
+
+
+@pytest.fixture(scope="module")
+def shared() -> Iterator[PoolHost]:
+    with pool_host() as prepared:
         yield prepared
 
 

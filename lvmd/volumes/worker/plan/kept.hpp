@@ -1,4 +1,4 @@
-// Plans how a removed volume is kept, brought back and released [P-KEEP-1, P-KEEP-6, P-KEEP-7]. All
+// Plans how a removed volume is kept, undeleted and released [P-KEEP-1, P-KEEP-6, P-KEEP-7]. All
 // functions are pure.
 #pragma once
 
@@ -9,13 +9,14 @@
 
 namespace lvmd::volumes::worker {
 
-// Returns the commands that give `lv` the tag and a reserved name. They can be repeated.
+// Returns the commands that give `lv` a reserved name and `tag`, which records its removal. They
+// can be repeated.
 [[nodiscard]] std::vector<lvm::LvmCommand> keep_commands(const model::VolumeGroup& group,
                                                          const model::LogicalVolume& lv,
                                                          const std::string& tag);
 
-// Returns the commands that make an LV usable which has an ordinary name and the tag of a removal.
-// That is the state in the middle of a removal or a return. Returns none for any other LV.
+// Returns the commands that undo a half-finished removal, or complete an undelete. In both cases
+// the LV has its ordinary name, but also the tag of a removal. Returns none for any other LV.
 [[nodiscard]] std::vector<lvm::LvmCommand> reinstate_commands(const std::string& group,
                                                               const model::LogicalVolume& lv);
 
@@ -23,7 +24,7 @@ namespace lvmd::volumes::worker {
 [[nodiscard]] Result<const model::LogicalVolume*> find_kept(const model::VolumeGroup& group,
                                                             const std::string& id);
 
-// The plan is empty if the volume has already returned under this name.
+// The plan is empty if the volume has already been undeleted under this name.
 [[nodiscard]] Result<Plan> plan_undelete(const model::VolumeGroup& group,
                                          const model::ClassCatalog& catalog,
                                          const UndeleteRequest& request);

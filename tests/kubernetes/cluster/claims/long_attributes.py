@@ -18,11 +18,16 @@ mkfs-option-classes:
 """
 _USE_SYSTEMD_DRIVER = """
 sed -i s/cgroupfs/systemd/ /etc/kubernetes/kubelet.yaml
+cp /etc/containerd/config.toml /root/containerd.toml
 cat >>/etc/containerd/config.toml <<END
 [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
   runtime_type = "io.containerd.runc.v2"
   options = {SystemdCgroup = true}
 END
+"""
+_USE_CGROUPFS_DRIVER = """
+sed -i "/cgroupDriver/s/systemd/cgroupfs/" /etc/kubernetes/kubelet.yaml
+cp /root/containerd.toml /etc/containerd/config.toml
 """
 
 
@@ -128,7 +133,9 @@ class Attributes(ClaimCase):
         self.refused(self.make_claim(unknown, "64Mi", "-unknown"), "misspelled")
 
     def test_limits_return_after_a_reboot_into_the_systemd_cgroup_driver(self) -> None:
-        """The later cases keep this driver. [P-CRYPT-2, P-IO-2]"""
+        """[P-CRYPT-2, P-IO-2]"""
+        self.addCleanup(self.fixture.cut_power)
+        self.addCleanup(self.fixture.node.shell, _USE_CGROUPFS_DRIVER)
         claim = self.make_claim(self.storage_class({"write-iops": "300"}, _KEY), "64Mi")
         boot = "/proc/sys/kernel/random/boot_id"
         pod = objects.pod(self.name, f"cat {boot} >>{PATH}/boots && sync && sleep infinity",

@@ -138,7 +138,7 @@ class ClaimCase(Case):
         """Waits for the condition Reverted of the last request. Returns its status and reason."""
         requested = claim.logical_volume()["metadata"]["annotations"]["lvmd.io/revert-requested-at"]
         self.eventually(f"the request of {requested} has a result",
-                        lambda: requested in claim.condition("Reverted").get("message", ""),
+                        lambda: claim.logical_volume()["status"].get("revertRequestedAt") == requested,
                         self.shown(claim))
         result = claim.condition("Reverted")
         return result["status"], result["reason"]
