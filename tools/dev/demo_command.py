@@ -29,7 +29,7 @@ _TREES = {
 }
 # What a demo builds, and the minutes of its first run and of later runs with two CPUs.
 _PLANS = {
-    _VOLUME: ("lvmd, lvmctl, the reconciler and grpcurl", "8 to 15", "about a minute"),
+    _VOLUME: ("lvmd, lvmctl, the reconciler and grpcurl", "6 to 15", "about a minute"),
     _SNAPSHOT: ("lvmd, lvmctl and restic", "11 to 20", "five to eight minutes"),
     _CLUSTER: ("lvmd and Kubernetes", "18 to 36", "about five minutes"),
     _MOVE: ("lvmd and Kubernetes", "25 to 45", "eight to fifteen minutes"),
