@@ -10,6 +10,7 @@
 #include "reconciler/volumes/failure.hpp"
 #include "reconciler/volumes/import.hpp"
 #include "reconciler/volumes/object_progress.hpp"
+#include "reconciler/volumes/old_status.hpp"
 
 namespace lvmd::reconciler {
 namespace {
@@ -188,6 +189,7 @@ std::optional<VolumeStep> plan_revert(const LogicalVolume& desired,
       truncate_text(annotation_of(desired, kRevertTimeAnnotation), kStatusFieldBytes);
   if (desired.status.revert_to == snapshot && desired.status.revert_requested_at == time)
     return std::nullopt;
+  if (has_old_revert_result(desired.status, snapshot, time)) return std::nullopt;
   if (!observed.revert) return resolve_class(desired, observed).value_or(Revert{});
   const Status& result = *observed.revert;
   std::string text = result ? "the volume was reverted" : describe(result.error());

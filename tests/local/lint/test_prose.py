@@ -6,8 +6,9 @@ from .check import Check
 from .tree import CPP, ROOT, files
 
 _PRODUCT = ("lib", "lvmd", "lvmctl", "reconciler", "csi_controller")
-# The only files that may look into the text of other programs.
-_CLASSIFIERS = ("lvmd/model/lvm_messages.cpp", "lvmd/transfers/mover/restic_errors.cpp")
+# The only files that may look into the text of other programs, and of an earlier version.
+_CLASSIFIERS = ("lvmd/model/lvm_messages.cpp", "lvmd/transfers/mover/restic_errors.cpp",
+                "reconciler/volumes/old_status.hpp")
 # There, `message` is a uevent or a JSON object.
 _NOT_PROSE = ("lvmd/lvm/devmapper/uevent_listener.cpp", "lvmd/transfers/mover/restic_output.cpp")
 

@@ -37,6 +37,15 @@ TEST_CASE("each request for a revert gets one response [R-REVERT-1]", "[reconcil
     annotations["lvmd.io/revert-requested-at"] = "2026-01-05T00:01:00Z";
     CHECK(asks());
   }
+  SECTION("a result of version 0.2.0 stays, and a new request is still seen") {
+    set_condition(world.store.object.status.conditions,
+                  make_condition(kRevertedType, kTrue, "RevertSucceeded",
+                                 "request of \"2026-01-05T00:00:00Z\" for snapshot snapshot-1: the "
+                                 "volume was reverted"));
+    CHECK_FALSE(asks());
+    annotations["lvmd.io/revert-requested-at"] = "2026-01-05T00:01:00Z";
+    CHECK(asks());
+  }
   SECTION("an unknown outcome is asked for again") {
     world.service.error = make_error(Code::kUnavailable, "no connection");
     CHECK(asks());
