@@ -1,7 +1,6 @@
 #include "lvmd/ipc/channel.hpp"
 
 #include <poll.h>
-#include <string.h>
 #include <sys/socket.h>
 
 #include <algorithm>

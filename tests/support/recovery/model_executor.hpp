@@ -51,14 +51,21 @@ class ModelExecutor final : public RecoveryExecutor {
   Status make_ready(const Volume& lv, const Intent& intent) override;
 
   // The model has no links, no sub-LVs and no devices without an LV. tests/node/recovery has them.
-  void remove_links(const Volume&) override {}
-  Status remove_stale_devices(const Group&, const Intent&) override { return {}; }
-  Status undo_partial_activation(const Group&, const Volume&, bool) override { return {}; }
-  Status undo_snapshot_message(const Group&, const Volume&) override { return {}; }
-  Status undo_thick_snapshot(const Group&, const std::string&, const std::string&) override {
+  void remove_links(const Volume& /*lv*/) override {}
+  Status remove_stale_devices(const Group& /*group*/, const Intent& /*intent*/) override {
     return {};
   }
-  Status undo_cache_attachment(const Group&, const std::string&, const Volume&) override {
+  Status undo_partial_activation(const Group& /*group*/, const Volume& /*lv*/,
+                                 bool /*is_new*/) override {
+    return {};
+  }
+  Status undo_snapshot_message(const Group& /*group*/, const Volume& /*lv*/) override { return {}; }
+  Status undo_thick_snapshot(const Group& /*group*/, const std::string& /*name*/,
+                             const std::string& /*source*/) override {
+    return {};
+  }
+  Status undo_cache_attachment(const Group& /*group*/, const std::string& /*name*/,
+                               const Volume& /*cache*/) override {
     return {};
   }
 
