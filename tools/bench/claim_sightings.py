@@ -12,7 +12,8 @@ Object = Mapping[str, Any]
 
 CLAIM, VOLUME, LOGICAL_VOLUME, POD = (
     "PersistentVolumeClaim", "PersistentVolume", "LogicalVolume", "Pod")
-BOUND, RUNNING, GONE = "bound", "running", "gone"
+REQUESTED, CREATED, BOUND = "requested", "created", "bound"
+SCHEDULED, RUNNING, GONE = "scheduled", "running", "gone"
 
 
 def _is_bound(claim: Object) -> bool:
@@ -28,8 +29,8 @@ def _runs(pod: Object) -> bool:
 _MOMENTS: dict[str, dict[str, Callable[[Object], bool]]] = {
     CLAIM: {BOUND: _is_bound},
     VOLUME: {},
-    LOGICAL_VOLUME: {},
-    POD: {RUNNING: _runs},
+    LOGICAL_VOLUME: {REQUESTED: bool, CREATED: lambda volume: bool(volume.get("status", {}).get("volumeID"))},
+    POD: {SCHEDULED: lambda pod: bool(pod["spec"].get("nodeName")), RUNNING: _runs},
 }
 
 

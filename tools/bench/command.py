@@ -18,9 +18,10 @@ from .options import Options
 _ALL, _REPORT = "all", "report"
 # Name, module, description.
 _BENCHES = {
-    _ALL: ("everything", "peer, load, reconcile, csi and transfer, then report"),
+    _ALL: ("everything", "peer, load, idle, reconcile, csi and transfer, then report"),
     "peer": ("peer", "lvmd and TopoLVM's lvmd in one VM"),
-    "load": ("load", "lvmd: ten idle minutes, and memory over 10,000 calls"),
+    "load": ("load", "lvmd's memory over 10,000 calls"),
+    "idle": ("idle", "the wake-ups and the processor time of lvmd and TopoLVM's lvmd without calls"),
     "reconcile": ("reconcile", "the reconciler: traffic and memory with 10,000 CRs, a restart"),
     "csi": ("csi", "claims and pods with lvmd's CSI driver and TopoLVM's, in one cluster"),
     "transfer": ("transfer", "backup and restore of 1 GB, compared with restic alone"),
@@ -31,7 +32,7 @@ _BENCHES = {
 _REPORT_TEXT = "no measurement: judges and draws the stored numbers"
 # TopoLVM's lvmd is measured in two halves.
 _FEWEST_CALLS = 2
-_CALLS, _PODS, _TURNS = 12, 10, 2
+_CALLS, _PODS, _TURNS = 12, 12, 2
 # More volumes do not fit on the VM's disk.
 _FEWEST_VOLUMES, _MOST_VOLUMES = 12, 1100
 _FEWEST_OWN = 10

@@ -3,24 +3,25 @@ turns."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 
-from tools.testbed.cluster import csi_controller, daemon_pod, reconciler_unit, topolvm
+from tools.testbed.cluster import reconciler_unit, topolvm
 from tools.testbed.cluster.cluster_node import ClusterNode
 from tools.testbed.cluster.swap_fixture import SwapFixture
 from tools.testbed.vm import Machine
 
-from . import api_audit, fixture
+from . import fixture
 from .api_connection import ApiConnection
 from .bench_vm import make_like_a_host
 from .claim_watch import ClaimWatch
-from .csi_report import PROGRAMS
 from .samples import BenchError
 from .fixture import Memory
 
-_RECONCILER = f"system:serviceaccount:{daemon_pod.NAMESPACE}:{daemon_pod.ACCOUNT}"
+_MOUNT_SECONDS = re.compile(
+    r'(?m)^csi_operations_seconds_sum\{.*/Node(?:Stage|Publish)Volume".*\} (\S+)$')
 
 
 @dataclass(frozen=True)
@@ -35,11 +36,9 @@ PEER = Driver("TopoLVM", topolvm.UNITS)
 
 
 class CsiFixture(SwapFixture):
-    """TopoLVM is the driver at first. The requests of lvmd's parts to the API server are
-    audited."""
+    """TopoLVM is the driver at first."""
 
     logs = "bench-csi"
-    audited = (csi_controller.USER, _RECONCILER)
 
     def _start_machine(self) -> ClusterNode:
         own = super()._start_machine()
@@ -67,15 +66,9 @@ class CsiFixture(SwapFixture):
         """The memory of each unit of the driver."""
         return {unit: fixture.memory_of(self.machine, unit) for unit in driver.units}
 
-    def audited_bytes(self) -> int:
-        """The length of the audit log until now."""
-        return self.plane.audit_log.stat().st_size
-
-    def requests_since(self, begin: int) -> dict[str, api_audit.Requests]:
-        """The requests of PROGRAMS since the audit log had this length."""
-        with self.plane.audit_log.open("rb") as log:
-            log.seek(begin)
-            return api_audit.parse(log.read().decode(), PROGRAMS)
+    def seconds_in_mounts(self) -> float:
+        """How long kubelet has waited for the calls that stage and publish volumes, since its start."""
+        return sum(map(float, _MOUNT_SECONDS.findall(self.nodes[0].kubelet_metrics())))
 
 
 @contextmanager

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from statistics import median
-from typing import Any
+from typing import Any, NamedTuple
 
 from .report import figure_rows, megabytes
 from .fixture import Memory
@@ -15,50 +15,60 @@ Stored = Mapping[str, Any]
 CLAIM = "claim to running pod"
 AT_ONCE = "50 claims at once"
 MEMORY = "memory on a node"
-IDLE = "idle driver"
-FIGURES = (CLAIM, AT_ONCE, MEMORY, IDLE)
+FIGURES = (CLAIM, AT_ONCE, MEMORY)
 
-PROGRAMS = ("csi-controller", "lvmd-reconciler")
-"""The programs of lvmd's driver that use the API, by their user agents."""
 REGISTRAR = "driver-registrar.service"
 """Replaces node-driver-registrar. lvmd registers itself."""
 
 
+class Steps(NamedTuple):
+    """The seconds from the creation of a claim and its pod until the container runs."""
+
+    request: float
+    """The scheduler selects a node, and the controller creates the LogicalVolume."""
+    creation: float
+    """The node creates the volume, and reports that."""
+    binding: float
+    """The claim gets its PersistentVolume, and the scheduler binds the pod."""
+    mounts: float
+    """kubelet waits for NodeStageVolume and NodePublishVolume, which include mkfs."""
+    start: float
+    """All other time of kubelet and containerd."""
+
+
 @dataclass
 class Taken:
-    """What has been measured of a driver. Times without a unit are in milliseconds."""
+    """What has been measured of a driver."""
 
-    claims: list[float] = field(default_factory=list)
-    """From the creation of each claim until its pod runs."""
+    rounds: list[list[Steps]] = field(default_factory=list)
+    """The pods of each round."""
+    encrypted: list[Steps] = field(default_factory=list)
+    """The pods with an encrypted claim."""
     at_once: list[tuple[int, float, float]] = field(default_factory=list)
     """The number of claims, and the seconds until all were bound, and until all were gone."""
     memory: list[dict[str, Memory]] = field(default_factory=list)
-    """The memory of each unit, after the work of each turn."""
-    idle: tuple[int, Mapping[str, Mapping[str, int]]] | None = None
-    """The seconds, and the requests of each program in them."""
-    encrypted: list[float] = field(default_factory=list)
-    """Like `claims`, with encrypted claims."""
+    """The memory of each unit, after the work of each round."""
 
 
 def content(ours: Taken, peer: Taken) -> dict[str, Any]:
-    """The content of csi.json, without the description of the run."""
-    found = {CLAIM: _times(ours.claims, peer.claims),
-             AT_ONCE: {"ours": _at_once(ours), "peer": _at_once(peer)},
-             MEMORY: _memory(ours, peer)}
-    if ours.encrypted:
-        found[CLAIM]["encrypted"] = _times(ours.encrypted, peer.claims)
-    if ours.idle is not None:
-        seconds, requests = ours.idle
-        found[IDLE] = {"seconds": seconds, "requests": {
-            program: dict(each) for program, each in requests.items()}}
-    return found
+    """The content of csi.json, without the description of the run. A ratio is the factor by which
+    lvmd is faster, and `ratio` is the median of those of the rounds."""
+    ratios = [round(_total(theirs) / _total(own), 3) for own, theirs in zip(ours.rounds, peer.rounds)]
+    pods = {"lvmd": sum(ours.rounds, []), "TopoLVM": sum(peer.rounds, []), "lvmd, encrypted": ours.encrypted}
+    return {CLAIM: {"ratio": round(median(ratios), 3), "ratios": ratios,
+                    "seconds": {label: _seconds(each) for label, each in pods.items()}},
+            AT_ONCE: {"ours": _at_once(ours), "peer": _at_once(peer)},
+            MEMORY: _memory(ours, peer)}
 
 
-def _times(ours: Sequence[float], peer: Sequence[float]) -> dict[str, Any]:
-    """A ratio is the factor by which lvmd is faster."""
-    return {"ours_median_ms": _rounded(median(ours)), "peer_median_ms": _rounded(median(peer)),
-            "ratio": round(median(peer) / median(ours), 3),
-            "ours_ms": _all_rounded(ours), "peer_ms": _all_rounded(peer)}
+def _total(pods: Sequence[Steps]) -> float:
+    return median(map(sum, pods))
+
+
+def _seconds(pods: Sequence[Steps]) -> dict[str, list[float]]:
+    """The times of all pods, in total and for each step."""
+    times = {"total": map(sum, pods), **dict(zip(Steps._fields, zip(*pods)))}
+    return {step: [round(each, 2) for each in seconds] for step, seconds in times.items()}
 
 
 def _at_once(taken: Taken) -> dict[str, Any]:
@@ -68,7 +78,7 @@ def _at_once(taken: Taken) -> dict[str, Any]:
 
 
 def _memory(ours: Taken, peer: Taken) -> dict[str, Any]:
-    """The PSS of each unit, the larger one of the turns."""
+    """The PSS of each unit, the largest one of the rounds."""
     units = {name: {unit: max(turn[unit].pss_kb for turn in taken.memory)
                     for unit in taken.memory[0]}
              for name, taken in (("ours", ours), ("peer", peer))}
@@ -77,22 +87,16 @@ def _memory(ours: Taken, peer: Taken) -> dict[str, Any]:
             "units_kb": units}
 
 
-def idle_requests(figure: Stored, program: str) -> int:
-    return int(sum(figure["requests"][program].values()))
-
-
 def rows(stored: Stored) -> list[list[str]]:
     """The rows of the table; see `figure_rows`."""
     return figure_rows(stored, _TOLD)
 
 
 def _told_claim(claim: Stored) -> list[str]:
-    lines = [f"median {claim['ours_median_ms'] / 1000:.2f} s, TopoLVM "
-            f"{claim['peer_median_ms'] / 1000:.2f} s ({len(claim['ours_ms'])} pods of each)"]
-    if encrypted := claim.get("encrypted"):
-        lines.append(f"encrypted: median {encrypted['ours_median_ms'] / 1000:.2f} s; speedup "
-                     f"{encrypted['ratio']:.2f}, and {claim['ratio']:.2f} without encryption")
-    return lines
+    ratios = claim["ratios"]
+    return [f"speedup {claim['ratio']:.2f}, from {min(ratios):.2f} to {max(ratios):.2f} in {len(ratios)} rounds",
+            *(f"{label}, in s: " + ", ".join(f"{step} {median(each):.1f}" for step, each in steps.items())
+              for label, steps in claim["seconds"].items())]
 
 
 def _told_at_once(figure: Stored) -> list[str]:
@@ -105,17 +109,4 @@ def _told_memory(size: Stored) -> list[str]:
     return [f"{megabytes(size['ours_kb']):.1f} MB, TopoLVM {megabytes(size['peer_kb']):.1f} MB"]
 
 
-def _told_idle(idle: Stored) -> list[str]:
-    counts = ", ".join(f"{program} {idle_requests(idle, program)}" for program in idle["requests"])
-    return [f"requests in {idle['seconds']} s: {counts}"]
-
-
-def _all_rounded(values: Sequence[float]) -> list[float]:
-    return [_rounded(each) for each in values]
-
-
-def _rounded(value: float) -> float:
-    return round(value, 3)
-
-
-_TOLD = {CLAIM: _told_claim, AT_ONCE: _told_at_once, MEMORY: _told_memory, IDLE: _told_idle}
+_TOLD = {CLAIM: _told_claim, AT_ONCE: _told_at_once, MEMORY: _told_memory}

@@ -18,13 +18,14 @@ NUMBERS = Path("docs/reference/measured")
 Stored = Mapping[str, Any]
 
 
-def filled(text: str, peer: Stored | None, load: Stored | None, reconcile: Stored | None,
-           csi: Stored | None, transfer: Stored | None) -> str:
+def filled(text: str, peer: Stored | None, load: Stored | None, idle: Stored | None,
+           reconcile: Stored | None, csi: Stored | None, transfer: Stored | None) -> str:
     """The document with new text between `<!-- NAME: begin -->` and `<!-- NAME: end -->`. Raises
     BenchError if a pair of marks is missing."""
-    benches = (peer, load, reconcile, csi, transfer)
+    benches = (peer, load, idle, reconcile, csi, transfer)
     blocks = {"runs": _runs(*benches), "targets": _targets(*benches), "calls": _calls(peer),
               "load": _figures("load", load_report.rows, load),
+              "idle": _figures("idle", load_report.rows, idle),
               "reconcile": _figures("reconcile", reconcile_report.rows, reconcile),
               "csi": _figures("csi", csi_report.rows, csi),
               "transfer": _figures("transfer", transfer_report.rows, transfer)}

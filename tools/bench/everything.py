@@ -8,7 +8,7 @@ from pathlib import Path
 from tools.testbed.errors import DevError
 from tools.testbed.progress import Progress
 
-from . import csi, load, peer, reconcile, transfer
+from . import csi, idle, load, peer, reconcile, transfer
 from .options import Options
 
 
@@ -16,7 +16,7 @@ def run(progress: Progress, output: Path, options: Options) -> int:
     """Runs each measurement in a separate VM, as a run of one measurement does. If a measurement
     fails, the others still run."""
     failed = False
-    for measurement in (peer, load, reconcile, csi, transfer):
+    for measurement in (peer, load, idle, reconcile, csi, transfer):
         try:
             failed |= measurement.run(progress, output, options) != 0
         except DevError as error:

@@ -1,15 +1,37 @@
-"""The activity of a daemon without requests: LVM commands, processor time, wake-ups."""
+"""`./dev bench idle`: the LVM commands, the processor time and the wake-ups of a daemon without
+calls."""
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any
 
+from tools.testbed.errors import DevError
+from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
+from tools.testbed.vm_session import go_program
 
+from . import fixture, load_report, programs
+from .bench_vm import bench_vm
+from .options import Options
+from .report import table
+from .run import Run
 from .samples import BenchError
 
+_SECONDS = 600
+# Go collects garbage every two minutes.
+_PEER_SECONDS = 240
+_VOLUMES = 100
+# A reconciler that is connected to lvmd and has no objects.
+_RECONCILER = """
+mkdir -p /run/bench/manifests
+systemd-run --quiet --collect --unit=bench-reconciler lvmd-reconciler --node-name bench \\
+  --lvmd-socket {socket} --manifests /run/bench/manifests --state-dir /run/bench/state
+"""
 # LVM creates and deletes a file there for each lock that it takes, for any program.
 _LOCKS = "/run/lock/lvm"
 # The kernel reports every program that is started. The event stays enabled, because the kernel patches
@@ -62,6 +84,36 @@ class Idle:
     processor_percent: float
     wakeups: dict[str, int]
     """By PROCESS/THREAD: how often the threads of that name have gone to sleep."""
+
+
+def run(progress: Progress, output: Path, options: Options) -> int:
+    """Measures in a separate VM, prints the table and writes idle.json into `output`."""
+    del options
+    told = Run("./dev bench idle")
+    with bench_vm(progress, share=go_program("topolvm-lvmd", progress).parent) as machine:
+        try:
+            with progress.step(f"idle for {_SECONDS} s with {_VOLUMES} volumes, and then TopoLVM"):
+                stored = {**_measure(machine), "run": told.told(machine)}
+        except BenchError as error:
+            raise DevError(str(error)) from error
+    (output / "idle.json").write_text(json.dumps(stored, indent=2) + "\n", encoding="utf-8")
+    print(f"\n{table('without calls', load_report.rows(stored))}\n", flush=True)
+    return 0
+
+
+def _measure(machine: Machine) -> dict[str, Any]:
+    fixture.make_group(machine)
+    # In a run of lvmd before the idle one: up to five minutes after changes, the observer asks LVM
+    # once whether dmeventd monitors the pools [P-HEALTH-9].
+    with fixture.running(machine, fixture.OURS):
+        programs.create_volumes(machine, fixture.OURS.socket, _VOLUMES - fixture.count_volumes(machine))
+    with fixture.running(machine, fixture.OURS_WITH_CSI):
+        machine.run(_RECONCILER.format(socket=fixture.OURS.socket), check=True)
+        ours = watch(machine, fixture.OURS.unit, _SECONDS)
+        machine.run("systemctl stop bench-reconciler", check=True)
+    with fixture.running(machine, fixture.PEER):
+        peer = watch(machine, fixture.PEER.unit, _PEER_SECONDS)
+    return {load_report.IDLE: {"volumes": _VOLUMES, **asdict(ours)}, load_report.PEER_IDLE: asdict(peer)}
 
 
 def watch(machine: Machine, unit: str, seconds: int) -> Idle:

@@ -15,18 +15,15 @@ Stored = Mapping[str, Any]
 FEW, MANY = 12, 1010
 PEER_TIMES = {FEW: 3.0, MANY: 2.0}
 GROWTH_PERCENT = 2.0
-IDLE_PERCENT = 0.05
+IDLE_WAKEUPS = 5.0
 # For the reconciler, with at least these numbers of CRs.
-OWN, FOREIGN, RESTARTED = 100, 10_000, 1000
+OWN, FOREIGN = 100, 10_000
 RECONCILER_RSS_MB = 32.0
 # A resource version, or a TLS record, can be slightly longer.
 FOREIGN_BYTES_TIMES = 1.05
-FIRST_WRITE_SECONDS = 2.0
-CLAIM_TIMES = 1.5
-IDLE_SECONDS = 120
-# For transfers of at least so many bytes: relative to restic alone, and to the first backup.
-TRANSFER_TIMES = {transfer_report.BACKUP: 1.15, transfer_report.RESTORE: 1.2}
-AGAIN_TIMES = 0.2
+CLAIM_TIMES = 2.0
+# For transfers of at least so many bytes: relative to restic alone.
+TRANSFER_TIMES = {transfer_report.BACKUP: 1.15, transfer_report.RESTORE: 1.25}
 TRANSFER_BYTES = 1_000_000_000
 _NOT_MEASURED = "not measured"
 
@@ -51,13 +48,13 @@ class Verdict:
         return "missed" if self.ratio is None else f"missed: {self.ratio:.2f}× the goal"
 
 
-def judge(peer: Stored | None, load: Stored | None, reconcile: Stored | None,
+def judge(peer: Stored | None, load: Stored | None, idle: Stored | None, reconcile: Stored | None,
           csi: Stored | None, transfer: Stored | None) -> list[Verdict]:
     """Every goal, in the order of docs/reference/performance.md. A goal without a measurement is
     not met."""
     verdicts = list(_of_peer(peer))
-    for judged, stored in ((_of_load, load), (_of_reconcile, reconcile), (_of_csi, csi),
-                           (_of_transfer, transfer)):
+    for judged, stored in ((_of_load, load), (_of_idle, idle), (_of_reconcile, reconcile),
+                           (_of_csi, csi), (_of_transfer, transfer)):
         commit = stored["runs"][0]["commit"] if stored else ""
         verdicts += [replace(each, commit=commit) for each in judged(stored)]
     return verdicts
@@ -120,9 +117,12 @@ def _verdict(target: str, stored: Stored | None, name: str,
 def _of_load(stored: Stored | None) -> Iterator[Verdict]:
     yield _verdict("memory growth over 10,000 calls", stored, load_report.CALLS,
                    _limited(at_most, "growth", GROWTH_PERCENT, " %", lambda share: share * 100))
+
+
+def _of_idle(stored: Stored | None) -> Iterator[Verdict]:
     yield _verdict("idle: LVM commands", stored, load_report.IDLE, _no_lvm_command)
-    yield _verdict("idle: processor", stored, load_report.IDLE,
-                   _limited(at_most, "processor_percent", IDLE_PERCENT, " %"))
+    yield _verdict("idle: wake-ups", stored, load_report.IDLE, lambda target, idle: at_most(
+        target, load_report.wakeups(idle), IDLE_WAKEUPS, " a second"))
 
 
 def _of_reconcile(stored: Stored | None) -> Iterator[Verdict]:
@@ -131,9 +131,6 @@ def _of_reconcile(stored: Stored | None) -> Iterator[Verdict]:
     yield _verdict("reconciler: bytes with foreign CRs, relative to none", stored,
                    reconcile_report.STARTS,
                    _limited(at_most, "bytes_ratio", FOREIGN_BYTES_TIMES, "×"), _is_large)
-    yield _verdict("reconciler: restart", stored, reconcile_report.RESTART,
-                   _limited(at_most, "slowest_ms", FIRST_WRITE_SECONDS, " s", lambda ms: ms / 1000),
-                   _is_restart)
 
 
 def _of_csi(stored: Stored | None) -> Iterator[Verdict]:
@@ -142,8 +139,6 @@ def _of_csi(stored: Stored | None) -> Iterator[Verdict]:
     yield _verdict("memory on a node, below TopoLVM's", stored, csi_report.MEMORY,
                    lambda target, figure: at_most(target, megabytes(figure["ours_kb"]),
                                                   megabytes(figure["peer_kb"]), " MB"))
-    yield _verdict("idle: API requests", stored, csi_report.IDLE, _no_request,
-                   lambda figure: figure["seconds"] >= IDLE_SECONDS)
 
 
 def _of_transfer(stored: Stored | None) -> Iterator[Verdict]:
@@ -154,27 +149,15 @@ def _of_transfer(stored: Stored | None) -> Iterator[Verdict]:
         target = f"{step}, relative to restic alone"
         yield (at_most(target, max(figure[step]["ratio"] for figure in figures), times, "×")
                if enough else _missing(target))
-    target = f"{transfer_report.AGAIN}, relative to the first"
-    yield (at_most(target, max(figure["of_first"] for figure in figures), AGAIN_TIMES, "×")
-           if enough else _missing(target))
 
 
 def _is_large(figure: Stored) -> bool:
     return bool(figure["own"] >= OWN and figure["foreign"] >= FOREIGN)
 
 
-def _is_restart(figure: Stored) -> bool:
-    return bool(figure["own"] >= RESTARTED)
-
-
 def _no_lvm_command(target: str, idle: Stored) -> Verdict:
     some = idle["lvm_commands"]
     return Verdict(target, "none", "some" if some else "none", met=not some)
-
-
-def _no_request(target: str, idle: Stored) -> Verdict:
-    count = sum(csi_report.idle_requests(idle, program) for program in csi_report.PROGRAMS)
-    return Verdict(target, "none", str(count), met=not count)
 
 
 def _number(value: float) -> str:

@@ -1,4 +1,4 @@
-"""The content of load.json and its table: pure functions of the measured values."""
+"""The content of load.json and idle.json, and their tables: pure functions of the measured values."""
 
 from __future__ import annotations
 
@@ -39,6 +39,10 @@ def rows(stored: Mapping[str, Any]) -> list[list[str]]:
                                  if name in stored]
 
 
+def wakeups(idle: Mapping[str, Any]) -> float:
+    """Of all threads, in a second."""
+    return float(sum(idle["wakeups"].values()) / idle["seconds"])
+
+
 def _activity(idle: Mapping[str, Any]) -> str:
-    rate = sum(idle["wakeups"].values()) / idle["seconds"]
-    return f"{idle['processor_percent']:.3f} % of a processor, {rate:.2f} wake-ups a second"
+    return f"{idle['processor_percent']:.3f} % of a processor, {wakeups(idle):.2f} wake-ups a second"

@@ -16,7 +16,7 @@ from . import programs, report, fixture
 from .bench_vm import bench_vm
 from .options import Options
 from .run import Run
-from .samples import BenchError, Samples, joined, p50
+from .samples import BenchError, Samples, joined
 from .fixture import OURS, PEER, Daemon
 
 # Each is measured early and late, so that a change of the host's speed favours neither.
@@ -27,7 +27,6 @@ _OUR_READS = 200
 # 1,010, so it gets fewer calls.
 _PEER_SHARE = 0.5
 _FEWEST_CALLS = 2
-_MANY_VOLUMES = 1000
 
 
 def run(progress: Progress, output: Path, options: Options) -> int:
@@ -55,18 +54,6 @@ def measure(machine: Machine, options: Options, progress: Progress, output: Path
             (output / f"peer-{volumes}.json").write_text(json.dumps(stored, indent=2) + "\n",
                                                          encoding="utf-8")
         print(f"\n{report.peer_table(taken)}\n", flush=True)
-        if volumes >= _MANY_VOLUMES:
-            print(f"{_lvmctl_list(machine, p50(taken.ours, 'GetLVList thick'))}\n", flush=True)
-
-
-def _lvmctl_list(machine: Machine, call_ms: float) -> str:
-    """Compares `lvmctl list` with the start of the program and a call that lists the same
-    volumes."""
-    with fixture.running(machine, OURS):
-        times = programs.lvmctl(machine, "--version", "list")
-    start, listing = p50(times, "--version"), p50(times, "list")
-    return (f"lvmctl list: {listing:.0f} ms, which is {listing / (start + call_ms):.2f} times lvmctl "
-            f"--version ({start:.0f} ms) and GetLVList ({call_ms:.0f} ms) together; target: at most 2")
 
 
 def turns(calls: int) -> Iterator[tuple[Daemon, int, int]]:

@@ -30,16 +30,6 @@ def create_volumes(machine: Machine, socket: str, count: int) -> None:
     _run(machine, ["bench-client", "--socket", socket, "--series", str(count)], lambda text: None)
 
 
-def lvmctl(machine: Machine, *commands: str) -> Samples:
-    """The times of 21 runs of lvmctl with each of these arguments, in turn."""
-    script = (f"set -e; for _ in {{1..21}}; do for command in {shlex.join(commands)}; do "
-              "begin=${EPOCHREALTIME/./}; lvmctl $command >/dev/null; "
-              "echo $((${EPOCHREALTIME/./} - begin)); done; done")
-    micros = machine.run(script, timeout=_LIMIT_SECONDS, check=True).output.split()
-    return {command: [int(time) / 1000 for time in micros[number::len(commands)]]
-            for number, command in enumerate(commands)}
-
-
 def _run(machine: Machine, words: list[str], report: Report) -> Samples:
     command = shlex.join([f"{DIRECTORY}/{words[0]}", *words[1:]])
     unread = b""

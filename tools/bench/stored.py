@@ -10,7 +10,7 @@ from typing import Any
 
 from .samples import BenchError
 
-NAMES = ("peer", "load", "reconcile", "csi", "transfer")
+NAMES = ("peer", "load", "idle", "reconcile", "csi", "transfer")
 
 
 def files(directory: Path, name: str) -> list[Path]:

@@ -20,12 +20,12 @@ def peer_json() -> dict:
 
 
 def load_json() -> dict:
-    return {
-        "runs": [RUN],
-        load_report.IDLE: {"volumes": 100, "seconds": 600, "lvm_commands": False,
-                           "processor_percent": 0.05},
-        **load_report.memory(1010, 1000, [Memory(30_000, 15_000)] * 11),
-    }
+    return {"runs": [RUN], **load_report.memory(1010, 1000, [Memory(30_000, 15_000)] * 11)}
+
+
+def idle_json() -> dict:
+    return {"runs": [RUN],
+            load_report.IDLE: {"seconds": 600, "lvm_commands": False, "wakeups": {"one": 2000, "two": 1000}}}
 
 
 def reconcile_json() -> dict:
@@ -33,18 +33,21 @@ def reconcile_json() -> dict:
         "runs": [RUN],
         reconcile_report.STARTS: reconcile_report.starts(100, 10_000, 130_000, 131_300),
         reconcile_report.MEMORY: reconcile_report.memory(100, 10_000, [(6000, 25_000)]),
-        reconcile_report.RESTART: reconcile_report.restart(1000, 10_000, [900.0, 1100.0]),
     }
+
+
+def _pod(seconds: float) -> csi_report.Steps:
+    return csi_report.Steps(0.5, 0.5, 0.5, 0.5, seconds - 2)
 
 
 def csi_json() -> dict:
     ours = csi_report.Taken(
-        claims=[3500.0] * 10, at_once=[(50, 20.0, 18.0)],
+        rounds=[[_pod(4)], [_pod(3), _pod(5)], [_pod(20)]], encrypted=[_pod(9)],
+        at_once=[(50, 20.0, 18.0)],
         memory=[{"lvmd.service": Memory(30_000, 9000),
-                 "e2e-reconciler.service": Memory(9000, 4000)}],
-        idle=(180, {program: {} for program in csi_report.PROGRAMS}))
+                 "e2e-reconciler.service": Memory(9000, 4000)}])
     peer = csi_report.Taken(
-        claims=[7000.0] * 10, at_once=[(50, 70.0, 50.0)],
+        rounds=[[_pod(12)], [_pod(8), _pod(8)], [_pod(20)]], at_once=[(50, 70.0, 50.0)],
         memory=[{"topolvm-lvmd.service": Memory(35_000, 9000),
                  "topolvm-node.service": Memory(50_000, 9000),
                  csi_report.REGISTRAR: Memory(10_000, 5000)}])
@@ -61,14 +64,12 @@ def transfer_json() -> dict:
         "runs": [RUN],
         transfer_report.MANY: transfer_report.of_kind(1_000_000_000, 10_000, seconds),
         transfer_report.ONE: transfer_report.of_kind(1_000_000_000, 1, seconds),
-        transfer_report.MEMORY: transfer_report.memory(Memory(30_000, 15_000),
-                                                       Memory(31_000, 16_000)),
     }
 
 
 def all_met() -> dict:
-    return {"peer": peer_json(), "load": load_json(), "reconcile": reconcile_json(),
-            "csi": csi_json(), "transfer": transfer_json()}
+    return {"peer": peer_json(), "load": load_json(), "idle": idle_json(),
+            "reconcile": reconcile_json(), "csi": csi_json(), "transfer": transfer_json()}
 
 
 def unmet(*path: object, value: object) -> dict[str, str]:
@@ -84,10 +85,10 @@ def unmet(*path: object, value: object) -> dict[str, str]:
 class Judgement(unittest.TestCase):
     def test_all_can_be_met(self) -> None:
         table = judgement.judgement_table(judgement.judge(**all_met()))
-        self.assertEqual(table.splitlines()[0], "25 of 25 targets met")
+        self.assertEqual(table.splitlines()[0], "22 of 22 targets met")
 
     def test_nothing_is_met_without_a_run(self) -> None:
-        missing = judgement.judge(None, None, None, None, None)
+        missing = judgement.judge(None, None, None, None, None, None)
         self.assertEqual([(each.target, each.outcome, each.met) for each in missing],
                          [(each.target, "open", False) for each in judgement.judge(**all_met())])
 
@@ -97,22 +98,23 @@ class Judgement(unittest.TestCase):
             self.assertEqual(unmet("peer", "calls", entry, "ratio", value=limit * 0.75),
                              {f"CreateLV thick at {volumes}: speedup": "missed: 0.75× the goal"})
 
+    def test_each_round_of_claims_has_its_own_ratio(self) -> None:
+        self.assertEqual([row[1] for row in csi_report.rows(csi_json())[1:3]], [
+            "speedup 2.00, from 1.00 to 3.00 in 3 rounds",
+            "lvmd, in s: total 4.5, request 0.5, creation 0.5, binding 0.5, mounts 0.5, start 2.5"])
+
     def test_each_figure_can_fall_short(self) -> None:
         for target, *path, bad in (
                 ("memory at 1,010", "peer", "memory", 1, "ours_pss_kb", 40_001),
                 ("memory growth", "load", load_report.CALLS, "growth", 0.021),
-                ("idle: LVM", "load", load_report.IDLE, "lvm_commands", True),
-                ("idle: processor", "load", load_report.IDLE, "processor_percent", 0.06),
+                ("idle: LVM", "idle", load_report.IDLE, "lvm_commands", True),
+                ("idle: wake-ups", "idle", load_report.IDLE, "wakeups", "two", 1010),
                 ("reconciler: memory", "reconcile", reconcile_report.MEMORY, "rss_kb", 31_251),
                 ("reconciler: bytes", "reconcile", reconcile_report.STARTS, "bytes_ratio", 1.06),
-                ("reconciler: restart", "reconcile", reconcile_report.RESTART, "slowest_ms", 2010),
-                ("claim to", "csi", csi_report.CLAIM, "ratio", 1.49),
+                ("claim to", "csi", csi_report.CLAIM, "ratio", 1.99),
                 ("memory on a node", "csi", csi_report.MEMORY, "ours_kb", 85_001),
-                *(("idle: API", "csi", csi_report.IDLE, "requests", program, {"get nodes": 1})
-                  for program in csi_report.PROGRAMS),
                 ("backup", "transfer", transfer_report.MANY, "backup", "ratio", 1.16),
-                ("restore", "transfer", transfer_report.ONE, "restore", "ratio", 1.21),
-                ("second backup", "transfer", transfer_report.ONE, "of_first", 0.21)):
+                ("restore", "transfer", transfer_report.ONE, "restore", "ratio", 1.26)):
             [(found, outcome)] = unmet(*path, value=bad).items()
             self.assertRegex(f"{found} {outcome}", f"^{target}.* missed")
 
@@ -121,8 +123,6 @@ class Judgement(unittest.TestCase):
                              ("load", load_report.CALLS, None),
                              ("reconcile", reconcile_report.MEMORY, "foreign", 9999),
                              ("reconcile", reconcile_report.STARTS, "own", 99),
-                             ("reconcile", reconcile_report.RESTART, "own", 999),
-                             ("csi", csi_report.IDLE, "seconds", 119),
                              ("transfer", transfer_report.MANY, "bytes", 999_999_999)):
             self.assertEqual(set(unmet(*path, value=small).values()), {"open"}, path)
 

@@ -42,15 +42,12 @@ def _measure(machine: Machine, options: Options, progress: Progress) -> Iterator
     with progress.step("making the volume group and the disk of the repositories"):
         there = TransferFixture(machine)
     with fixture.running(machine, fixture.OURS_TRANSFERRING):
-        before = fixture.memory(machine, fixture.OURS_TRANSFERRING)
         size = options.megabytes * 1_000_000
         for kind, files in ((transfer_report.MANY, options.megabytes * 10),
                             (transfer_report.ONE, 1)):
             if size:
                 yield {kind: _of_kind(there, size, files, options.turns, progress)}
         yield from transfer_volumes.measure(there, options.turns, progress)
-        yield {transfer_report.MEMORY: transfer_report.memory(
-            before, fixture.memory(machine, fixture.OURS_TRANSFERRING))}
 
 
 def _of_kind(there: TransferFixture, size: int, files: int, turns: int,

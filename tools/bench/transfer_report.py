@@ -6,9 +6,6 @@ from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any
 
-from .report import megabytes
-from .fixture import Memory
-
 
 def name(size: int, files: int) -> str:
     """The name of a tree of `size` bytes in tables and messages."""
@@ -19,12 +16,11 @@ def name(size: int, files: int) -> str:
 
 # Keys of transfer.json, whatever the size, and the names of the trees whose transfers have targets.
 MANY, ONE = name(1_000_000_000, 10_000), name(1_000_000_000, 1)
-MEMORY = "lvmd's memory beside transfers"
 SPARSE_BACKUP, SPARSE_RESTORE = "thin, 200 MiB of blocks, backup", "thin, 200 MiB of blocks, restore"
 THICK_BACKUP, WRITER = "thick, 200 MiB of files, backup", "thick, 2,000 first writes of 8 KiB"
 RATIOS = (SPARSE_BACKUP, SPARSE_RESTORE, THICK_BACKUP, WRITER)
 FIGURES = (f"{MANY}, backup", f"{MANY}, restore", f"{MANY}, second backup", f"{ONE}, backup",
-           f"{ONE}, restore", f"{ONE}, second backup", *RATIOS, MEMORY)
+           f"{ONE}, restore", f"{ONE}, second backup", *RATIOS)
 KINDS = (MANY, ONE)
 BACKUP, RESTORE, AGAIN = "backup", "restore", "second backup"
 STEPS = (BACKUP, RESTORE, AGAIN)
@@ -49,13 +45,6 @@ def of_kind(size: int, files: int, seconds: Seconds) -> dict[str, Any]:
     return figure
 
 
-def memory(before: Memory, after: Memory) -> dict[str, int]:
-    """The memory of lvmd's own processes. The movers have separate units."""
-    return {"before_pss_kb": before.pss_kb, "after_pss_kb": after.pss_kb,
-            "before_private_dirty_kb": before.private_dirty_kb,
-            "after_private_dirty_kb": after.private_dirty_kb}
-
-
 def rows(stored: Mapping[str, Any]) -> list[list[str]]:
     """A heading, and a line for each measured figure."""
     told = [["", "measured"]]
@@ -68,8 +57,6 @@ def rows(stored: Mapping[str, Any]) -> list[list[str]]:
             times = ", ".join(f"{what}: {median(seconds):.1f} s"
                               for what, seconds in stored[figure]["seconds"].items())
             told.append([figure, f"{times}; ratio {stored[figure]['ratio']:.2f}"])
-    if MEMORY in stored:
-        told.append([MEMORY, _told_memory(stored[MEMORY])])
     return told
 
 
@@ -77,10 +64,3 @@ def _told(figure: Mapping[str, Any], step: str) -> str:
     each = figure[step]
     told = f"{each['ours_median_s']:.1f} s, restic alone {each['restic_median_s']:.1f} s"
     return f"{told}, {figure['of_first']:.2f} of the first" if step == AGAIN else told
-
-
-def _told_memory(figure: Mapping[str, Any]) -> str:
-    before, after = (f"{megabytes(figure[f'{when}_private_dirty_kb']):.1f} MB private dirty, "
-                     f"{megabytes(figure[f'{when}_pss_kb']):.1f} MB PSS"
-                     for when in ("before", "after"))
-    return f"before: {before}; after: {after}"

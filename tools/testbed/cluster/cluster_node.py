@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import ssl
 import time
+import urllib.request
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
@@ -92,6 +94,13 @@ class ClusterNode:
                                    "--output=json")
         drivers = json.loads(text)["spec"].get("drivers") if text.strip() else None
         return DRIVER in [driver["name"] for driver in drivers or []]
+
+    def kubelet_metrics(self) -> str:
+        """kubelet's page of metrics. The API server does not proxy requests to a loopback address."""
+        self_signed = ssl.create_default_context()
+        self_signed.check_hostname, self_signed.verify_mode = False, ssl.CERT_NONE
+        with urllib.request.urlopen(f"https://127.0.0.1:{self._port}/metrics", context=self_signed) as response:
+            return response.read().decode()
 
     def wait_until_ready(self) -> None:
         """Waits until the node is ready and kubelet has registered lvmd."""

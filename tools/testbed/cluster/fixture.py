@@ -68,8 +68,6 @@ class Fixture:
     """The kinds that `describe` shows."""
     logs = paths.SUITE
     """Part of the names of its logs."""
-    audited: tuple[str, ...] = ()
-    """The users whose requests are in the API server's audit log."""
     controller_flags: Mapping[str, Sequence[str]] = {}
     """The `flags` of Controller."""
     share: Path | None = None
@@ -103,8 +101,7 @@ class Fixture:
     def _start_plane(self) -> None:
         shutil.rmtree(self._workdir, ignore_errors=True)
         self.plane = self._stack.enter_context(
-            ControlPlane(paths.CACHE / "go", self._workdir, say, controllers=True,
-                         audited=self.audited))
+            ControlPlane(paths.CACHE / "go", self._workdir, say, controllers=True))
 
     def _start_nodes(self) -> list[ClusterNode]:
         return [self._start_node(NODE)]
