@@ -14,4 +14,4 @@ images:
   # The image that ./dev image builds. Set newName and newTag to the image that your nodes pull.
   - name: lvmd-reconciler
     newName: localhost/lvmd-reconciler
-    newTag: 0.2.0
+    newTag: 0.3.0

@@ -13,7 +13,7 @@ images:
   # The image that ./dev image builds. Set newName and newTag to the image that your nodes pull.
   - name: csi-controller
     newName: localhost/csi-controller
-    newTag: 0.2.0
+    newTag: 0.3.0
   # The sidecars of the Kubernetes project, in the versions that the tests use.
   - name: csi-provisioner
     newName: registry.k8s.io/sig-storage/csi-provisioner

@@ -22,10 +22,12 @@ from . import published
 
 
 class HelmFixture(PodFixture):
-    """The node starts with kubelet, empty disks, and the images of the sidecars. The cluster has no
-    CRDs, and nobody labels the node or a namespace."""
+    """A node starts with kubelet, empty disks, and the images of the sidecars. The cluster has no
+    CRDs, and nobody labels a node or a namespace."""
 
     controller_namespace = daemon_pod.NAMESPACE
+    node_names: tuple[str, ...] = (NODE,)
+    """One or two."""
 
     def _set_up(self) -> None:
         published.directory()
@@ -34,24 +36,27 @@ class HelmFixture(PodFixture):
             pod_images.pack({name for name in names if pod_images.program_of(name) not in PROGRAMS},
                             Path(folder))
             self._start_plane()
-            own = ClusterNode(self.plane, NODE, say, logs=self.logs)
-            own.start_machine(self._stack, Path(folder), build_tree=None)
-        published.connect(own.machine)
-        # As on most nodes, the host has the name of its Node.
-        own.node = Node(own.machine, f"hostname {NODE}", config=None, start=False)
-        self._join(own)
-        self.plane.kubectl("wait", "--for=create", f"node/{NODE}", "--timeout=150s")
+            nodes = [ClusterNode(self.plane, name, say, logs=self.logs) for name in self.node_names]
+            for own in nodes:
+                own.start_machine(self._stack, Path(folder), build_tree=None)
+        for own in nodes:
+            published.connect(own.machine)
+            # As on most nodes, the host has the name of its Node.
+            own.node = Node(own.machine, f"hostname {own.name}", config=None, start=False)
+        self._join(*nodes)
+        for own in nodes:
+            self.plane.kubectl("wait", "--for=create", f"node/{own.name}", "--timeout=150s")
         self._install()
 
     def _install(self) -> None:
         self.run_on_node(documents.block("install-kubernetes"))
         self.install_chart()
 
-    def run_on_node(self, commands: str) -> None:
+    def run_on_node(self, commands: str, number: int = 0) -> None:
         """Runs them at a terminal, and answers yes. Raises CommandFailed."""
         # apt would take the answer.
         script = shlex.quote(f'set -eo pipefail; apt() {{ command apt "$@" </dev/null; }}\n{commands}')
-        say(published.shell(self.nodes[0].machine,
+        say(published.shell(self.nodes[number].machine,
                             f"echo yes | SHELL=/bin/bash script --quiet --return --command {script} /dev/null"))
 
     def install_chart(self, options: str = "") -> None:

@@ -16,16 +16,15 @@ from pathlib import Path
 import pytest
 
 from tools.dev import package_command, record
-from tools.image import PROGRAMS
 from tools.package import repositories
-from tools.testbed import helm, packages, process
+from tools.testbed import packages, process
 from tools.testbed.paths import CACHE, ROOT
 from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
 from tools.testbed.vm.entry import digest, entry
 
 VERSION = package_command.version()
-PREVIOUS, _PREVIOUS_COMMIT = "0.1.0", "cd092908"
+PREVIOUS, _PREVIOUS_COMMIT = "0.2.0", "74446e1f"
 URL = "http://127.0.0.1/lvmd"
 """The address in a VM after `connect`. It has no port, so one directory serves all runs."""
 TIMEOUT = pytest.mark.timeout(3 * 60 * 60)
@@ -95,31 +94,25 @@ def keyring(*names: str) -> Iterator[None]:
 
 def _release(place: Path) -> None:
     site = place / "lvmd"
-    shutil.copytree(entry(_CACHE, "previous", _PREVIOUS_COMMIT, _build_previous), site)
+    shutil.copytree(entry(_CACHE, "previous", _PREVIOUS_COMMIT, _build_previous) / "lvmd", site)
     with keyring("test"):
         repositories.checksums(site, "test")
-        process.logged("making the release",
-                       [ROOT / "dev", "release", "--url", URL, "--key", "test", "--output", site],
-                       Progress(), log_name="release")
+        _run_release(ROOT, VERSION, site)
 
 
-def _build_previous(site: Path) -> None:
-    """That version has no `./dev release`, so this arranges its files as a release."""
-    source = site / "work"
+def _build_previous(place: Path) -> None:
+    source = place / "work"
     package_command.git("clone", "--quiet", "--shared", "--no-checkout", ".", str(source))
     package_command.git("-C", str(source), "checkout", "--quiet", _PREVIOUS_COMMIT)
     (source / ".cache").mkdir()
     (CACHE / "go").mkdir(exist_ok=True)
     os.symlink(CACHE / "go", source / ".cache/go")
-    process.logged(f"building the packages of {PREVIOUS}",
-                   ["env", "--chdir", source, "./dev", "package"], Progress(), log_name="release-previous")
-    made = source / "build/packages"
-    places = {f"apt/pool/{file.name}": file for file in made.glob("*.deb")}
-    places |= {f"rpm/{file.name}": file for file in made.glob("*.rpm")}
-    places |= {f"images/{PREVIOUS}/{name}.oci.tar": next(made.glob(f"{name}-*.oci.tar")) for name in PROGRAMS}
-    for name, file in places.items():
-        (site / name).parent.mkdir(parents=True, exist_ok=True)
-        file.rename(site / name)
-    helm.run("package", source / "packaging/helm/lvmd", "--destination", site / "helm")
-    (site / "lvmd.asc").touch()
+    with keyring("test"):
+        _run_release(source, PREVIOUS, place / "lvmd", "--architecture=amd64")
     shutil.rmtree(source)
+
+
+def _run_release(source: Path, version: str, site: Path, *options: str) -> None:
+    process.logged(f"making the release {version}",
+                   ["env", "--chdir", source, "./dev", "release", "--url", URL, "--key", "test",
+                    "--output", site, *options], Progress(), log_name=f"release-{version}")

@@ -6,7 +6,7 @@ from __future__ import annotations
 import tempfile
 from pathlib import Path
 
-from tests.kubernetes.cluster.support import pod_images, pod_network
+from tests.kubernetes.cluster.support import pod_images
 from tests.kubernetes.cluster.support.pod_fixture import PodFixture
 from tests.kubernetes.cluster.support.two_nodes_case import CHECK, WRITE, TwoNodesCase
 from tests.node.support.disk_host import DISKS, DiskHost
@@ -51,8 +51,7 @@ class ChartFixture(PodFixture):
                 own.start_machine(self._stack, Path(folder))
                 own.node = Node(own.machine, GROUP, lvmd_yaml(own.name))
         self._join(*nodes)
-        for number, own in enumerate(nodes):
-            pod_network.route(own, nodes[1 - number], number)
+        for own in nodes:
             own.wait_until_ready()
         helm.run("install", "lvmd", helm.CHART, "--namespace", daemon_pod.NAMESPACE, "--create-namespace",
                  "--set", self.values, "--wait", "--timeout=9m", kubeconfig=self.plane.kubeconfig)

@@ -73,7 +73,10 @@ class PodFixture(Fixture):
     def _join(self, *nodes: ClusterNode) -> None:
         """Gives the nodes a network and the images in /mnt, and starts their kubelets."""
         def join(own: ClusterNode) -> None:
-            pod_network.set_up(own.node, self.plane, nodes.index(own))
+            number = nodes.index(own)
+            pod_network.set_up(own.node, self.plane, number)
+            if len(nodes) == 2:
+                pod_network.route(own, nodes[1 - number], number)
             own.machine.run("set -e; for archive in /mnt/*.oci.tar; do "
                             "ctr --namespace=k8s.io images import $archive; done",
                             timeout=_IMPORT_SECONDS, check=True)
@@ -158,9 +161,9 @@ class PodFixture(Fixture):
         return (all(entry["status"].get("observedGeneration") == entry["metadata"]["generation"]
                     for entry in (deployment, daemons))
                 and (first.get("replicas"), first.get("updatedReplicas"),
-                     first.get("readyReplicas")) == (2, 2, 2)
+                     first.get("readyReplicas")) == (deployment["spec"]["replicas"],) * 3
                 and (second.get("desiredNumberScheduled"), second.get("updatedNumberScheduled"),
-                     second.get("numberReady")) == (1, 1, 1))
+                     second.get("numberReady")) == (len(self.nodes),) * 3)
 
     def _read(self, path: str) -> dict[str, Any]:
         found = self.plane.read(path)
