@@ -167,11 +167,10 @@ Status NodeCleanup::hand_over_if_due(const ObjectSummary& summary, Time::duratio
 // backup has been imported since, and only one object can have its handle. Nobody confirms this
 // deletion, so a node that returns keeps the backup [R-DELETE-6].
 Status NodeCleanup::give_way(const ObjectSummary& unfinished) {
-  ASSIGN_OR_RETURN(auto object, store_.read(unfinished.name));
+  ASSIGN_OR_RETURN(const auto object, store_.read(unfinished.name));
   if (object.uid != unfinished.uid || api::is_backed_up(object)) return {};
-  RETURN_IF_ERROR(store_.remove(object, DeleteMode::kIfUnchanged));
-  ASSIGN_OR_RETURN(object, store_.read(unfinished.name));
-  RETURN_IF_ERROR(store_.remove_finalizer(object));
+  ASSIGN_OR_RETURN(const auto kept, store_.remove(object, DeleteMode::kIfUnchanged));
+  if (kept) RETURN_IF_ERROR(store_.remove_finalizer(*kept));
   log::notice(
       fmt::format("released LogicalVolume {} of the dead node {}, because its backup was imported",
                   unfinished.name, unfinished.node));

@@ -130,6 +130,8 @@ TEST_CASE("an imported backup replaces the unfinished object of a dead node [C-N
     CHECK(std::ranges::count(requests, "remove_finalizer " + original.key.name) ==
           (is_dead ? 1 : 0));
     CHECK(std::ranges::count(requests, "remove imported") == (is_dead ? 0 : 1));
+    // After the deletion, the name could belong to another object.
+    CHECK(std::ranges::count(requests, "read " + original.key.name) == (is_dead ? 1 : 0));
   }
 }
 
