@@ -33,6 +33,7 @@ def reconcile_json() -> dict:
         "runs": [RUN],
         reconcile_report.STARTS: reconcile_report.starts(100, 10_000, 130_000, 131_300),
         reconcile_report.MEMORY: reconcile_report.memory(100, 10_000, [(6000, 25_000)]),
+        reconcile_report.RESTART: reconcile_report.restart(1000, 10_000, [900.0, 1100.0]),
     }
 
 
