@@ -1,6 +1,6 @@
 module lvmd.test/actionlint
 
-go 1.25.0
+go 1.27.0
 
 require github.com/rhysd/actionlint v1.7.12
 

@@ -1,6 +1,6 @@
 module lvmd.test/grpc
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/bojand/ghz v0.120.0

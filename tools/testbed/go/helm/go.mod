@@ -1,6 +1,6 @@
 module lvmd.test/helm
 
-go 1.26.0
+go 1.27.0
 
 require helm.sh/helm/v4 v4.2.4
 

@@ -1,6 +1,6 @@
 module lvmd.test/kubernetes
 
-go 1.26.0
+go 1.27.0
 
 // The programs beside Kubernetes' own are built with this release's libraries, as they are upstream.
 require (

@@ -1,6 +1,6 @@
 module lvmd.test/rest-server
 
-go 1.24.0
+go 1.27.0
 
 require github.com/restic/rest-server v0.14.0
 

@@ -1,6 +1,6 @@
 module lvmd.test/restic
 
-go 1.24.0
+go 1.27.0
 
 require github.com/restic/restic v0.18.1
 

@@ -1,6 +1,6 @@
 module lvmd.test/topolvm
 
-go 1.25.0
+go 1.27.0
 
 require github.com/topolvm/topolvm v0.41.0
 

@@ -1,6 +1,6 @@
 module lvmd.test/versitygw
 
-go 1.25.0
+go 1.27.0
 
 require github.com/versity/versitygw v1.8.0
 
