@@ -5,7 +5,7 @@ project(
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: [
-    # Meson 1.0 has no name for C++23: packaging/meson adds -std=c++2b.
+    # Meson 1.0 has no name for C++23: packaging/meson adds -std=c++23.
     'cpp_std=none',
     'buildtype=debugoptimized',
     'warning_level=3',
@@ -18,6 +18,13 @@ project(
     'libexecdir=libexec/lvmd',
   ],
 )
+
+# A cross compiler may be one release older, because conda-forge's for arm64 is (ADR 68).
+oldest = {'gcc': meson.is_cross_build() ? '15' : '16', 'clang': '22'}
+cpp = meson.get_compiler('cpp')
+if cpp.version().version_compare('<' + oldest.get(cpp.get_id(), '0'))
+  error('lvmd needs GCC 16 or clang 22, see "Build" in CONTRIBUTING.md. This is', cpp.get_id(), cpp.version())
+endif
 
 # Where `#include "lvmd/..."` starts.
 root = include_directories('.')
@@ -34,10 +41,10 @@ grpc_dep = [
   protobuf_dep,
 ]
 # Debian ships no pkg-config file for reflection.
-grpc_reflection_dep = meson.get_compiler('cpp').find_library('grpc++_reflection')
+grpc_reflection_dep = cpp.find_library('grpc++_reflection')
 libdevmapper_dep = dependency('devmapper')
 lvm2cmd_dep = declare_dependency(
-  dependencies: meson.get_compiler('cpp').find_library('lvm2cmd'),
+  dependencies: cpp.find_library('lvm2cmd'),
   # liblvm2cmd 2.03.11 uses this library without linking it.
   link_args: ['-Wl,--push-state,--no-as-needed,-ldevmapper-event,--pop-state'],
 )

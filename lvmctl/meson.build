@@ -3,10 +3,6 @@ lvmctl_args = [
   '-DLVMD_DATADIR="' + datadir + '"',
   '-DLVMD_GID=' + get_option('lvmd_gid').to_string(),
 ]
-# stable_sort of libstdc++ 12 calls a deprecated function, which clang reports as our use of it.
-if meson.get_compiler('cpp').get_id() == 'clang'
-  lvmctl_args += '-Wno-deprecated-declarations'
-endif
 lvmctl_deps = [cli_dep, client_dep, fs_types_dep, json_dep, libmount_dep, restic_dep, yaml_dep]
 lvmctl = static_library(
   'lvmctl',

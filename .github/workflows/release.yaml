@@ -21,9 +21,13 @@ jobs:
     steps:
       - name: Install git, without which the checkout is no repository
         run: |
-          apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
+          apt-get update && apt-get install --yes --no-install-recommends bzip2 ca-certificates git
           git config --global --add safe.directory '*'
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          micromamba-binary-path: /usr/local/bin/micromamba
       - uses: actions/checkout@v4
         with:
           ref: gh-pages

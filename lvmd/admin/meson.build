@@ -1,5 +1,3 @@
-# stable_sort of libstdc++ 12 calls a deprecated function, which clang reports as our use of it.
-admin_args = meson.get_compiler('cpp').get_id() == 'clang' ? ['-Wno-deprecated-declarations'] : []
 admin_plan_deps = [cli_dep, config_dep, model_dep]
 admin_plan = static_library(
   'admin_plan',
@@ -11,7 +9,6 @@ admin_plan = static_library(
   'plan/state.cpp',
   'plan/step.cpp',
   'plan/storage_plan.cpp',
-  cpp_args: admin_args,
   dependencies: admin_plan_deps,
   kwargs: module_options,
 )

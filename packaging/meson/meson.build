@@ -5,6 +5,8 @@ add_project_arguments(
     '-Wshadow',
     '-Wnon-virtual-dtor',
     '-Wold-style-cast',
+    # Debian's Abseil includes <ciso646>, which has a #warning.
+    '-Wno-cpp',
     '-Werror=switch-enum',
     '-Werror=unused-result',
     '-Werror=suggest-override',
@@ -14,7 +16,7 @@ add_project_arguments(
     '-fcf-protection',
     '-mbranch-protection=standard',
   ),
-  '-std=c++2b',
+  '-std=c++23',
   '-D_GLIBCXX_ASSERTIONS',
   '-DLVMD_VERSION="' + meson.project_version() + '"',
   language: 'cpp',

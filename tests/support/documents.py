@@ -1,8 +1,6 @@
 """The blocks of the documents that tests run. A line `<!-- test: NAME -->` before a fenced block
 names it, so the block can move to another place or page without a change of its case."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from pathlib import Path

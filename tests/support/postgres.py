@@ -1,7 +1,5 @@
 """PostgreSQL for the test VM."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The requests of a program to the API server, from the API server's audit log."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable

@@ -1,8 +1,6 @@
 """Requests to the API server over a persistent connection. kubectl would take longer than the
 measured times."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl

@@ -1,7 +1,5 @@
 """The test VM for a benchmark."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

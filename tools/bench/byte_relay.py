@@ -1,7 +1,5 @@
 """A relay between the reconciler in the VM and the API server on the host. It counts bytes."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from contextlib import suppress

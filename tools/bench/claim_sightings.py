@@ -1,7 +1,5 @@
 """Reads from the lines of watches when claims, their volumes and their pods reach each state."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any

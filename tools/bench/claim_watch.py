@@ -1,8 +1,6 @@
 """Watches of claims, volumes, LogicalVolumes and pods that record when each object reaches each
 state."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack

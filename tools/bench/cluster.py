@@ -1,7 +1,5 @@
 """`./dev bench cluster`: csi-controller and TopoLVM's controller in a simulated cluster."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,8 +1,6 @@
 """The cluster of `./dev bench cluster`: a real control plane, simulated nodes, and a few real
 reconcilers, whose lvmd has its volume groups in memory."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """The numbers of `./dev bench cluster`, with a column for each size of the cluster."""
 
-from __future__ import annotations
-
 from functools import reduce
 from pathlib import Path
 from typing import Any

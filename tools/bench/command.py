@@ -1,8 +1,6 @@
 """`./dev bench`: measurements. Each is a module in tools/bench with `run(progress, output, options)
 -> int`."""
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import textwrap
@@ -94,8 +92,7 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
         raise DevError(f"bench: --write and --from are options of {_REPORT}")
     volumes, clusters = _sizes(arguments)
     process.end_normally_on_sigterm()
-    groups = {_ALL: ("vm", "bench"), "cluster": ("bench",),
-              "io": ("vm", "fio")}.get(arguments.name, ("vm",))
+    groups = {"cluster": (), "io": ("vm", "fio")}.get(arguments.name, ("vm",))
     packages.ensure("base", "build", "e2e", *groups)
     bench = importlib.import_module(f"tools.bench.{_BENCHES[arguments.name][0]}")
     output.mkdir(parents=True, exist_ok=True)
@@ -123,7 +120,6 @@ def _sizes(arguments: argparse.Namespace) -> tuple[tuple[int, ...], tuple[tuple[
 
 
 def _report(progress: Progress, directory: Path, write: bool) -> int:
-    packages.ensure("base", "bench")
     results = importlib.import_module("tools.bench.results")
     return int(results.show(progress, directory, write))
 

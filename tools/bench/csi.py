@@ -1,8 +1,6 @@
 """`./dev bench csi`: from a claim to a volume in a pod, with lvmd's driver and with TopoLVM's, in one
 cluster."""
 
-from __future__ import annotations
-
 import json
 import math
 import time

@@ -1,8 +1,6 @@
 """The test bed of the CSI drivers: a cluster of one node, whose driver is lvmd's or TopoLVM's in
 turns."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import closing, contextmanager

@@ -1,7 +1,5 @@
 """The content of csi.json and its table: pure functions of the measured values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from statistics import median

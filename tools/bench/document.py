@@ -1,8 +1,6 @@
 """Makes the tables of docs/reference/performance.md from the stored numbers. The rest is written by
 hand."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path

@@ -2,8 +2,6 @@
 tools.bench.drawing DIRECTORY`. Only this module needs matplotlib. It is a separate program, because
 Debian's matplotlib works only with Debian's Python."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any

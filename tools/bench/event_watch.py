@@ -1,7 +1,5 @@
 """A watch of the API server whose lines are recorded with the time at which each was read."""
 
-from __future__ import annotations
-
 import http.client
 import socket
 import threading

@@ -1,7 +1,5 @@
 """`./dev bench` runs all measurements, one after another."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

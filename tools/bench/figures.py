@@ -1,7 +1,5 @@
 """The names of the figures that each bench prints and stores. Documents use these names."""
 
-from __future__ import annotations
-
 from . import csi_report, load_report, reconcile_report, report, transfer_report
 
 FIGURES = {

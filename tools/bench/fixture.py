@@ -1,7 +1,5 @@
 """The test bed: a volume group with a thin pool, and lvmd or TopoLVM's lvmd as a unit."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,8 +1,6 @@
 """`./dev bench idle`: the LVM commands, the processor time and the wake-ups of a daemon without
 calls."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """The goals for lvmd's speed and size, and whether a run of the benches meets them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """`./dev bench load`: lvmd's memory over many calls."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

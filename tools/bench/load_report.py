@@ -1,7 +1,5 @@
 """The content of load.json and idle.json, and their tables: pure functions of the measured values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`./dev bench move`: moves between two nodes, compared with dd through TLS and a pod's restart."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """`./dev bench peer`: lvmd and TopoLVM's lvmd on the same volume group in one VM."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import replace

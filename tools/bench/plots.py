@@ -1,7 +1,5 @@
 """The content of the plots: pure functions of the stored numbers. drawing.py draws them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs the measuring program in the VM and parses its output."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable
 from statistics import median

@@ -1,7 +1,5 @@
 """`./dev bench reconcile`: the reconciler between a Kubernetes API and lvmd."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator, Sequence

@@ -1,8 +1,6 @@
 """The test bed of the reconciler: a Kubernetes API on the host, and in the VM lvmd and the
 reconciler, which reaches the API through a relay that counts."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Iterator

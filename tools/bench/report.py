@@ -1,7 +1,5 @@
 """The stored and the printed results of a measurement: pure functions of the times."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

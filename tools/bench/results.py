@@ -1,9 +1,8 @@
 """`./dev bench report` shows the stored numbers as a judgement, as plots, and in
 docs/reference/performance.md."""
 
-from __future__ import annotations
-
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -14,9 +13,6 @@ from tools.testbed.progress import Progress
 
 from . import document, judgement, stored
 from .samples import BenchError
-
-# matplotlib is a Debian package for Debian's Python, not for another Python in PATH.
-_PYTHON = "/usr/bin/python3"
 
 
 def show(progress: Progress, directory: Path, write: bool) -> int:
@@ -50,7 +46,7 @@ def draw(progress: Progress, directory: Path) -> None:
     """Draws the plots for which `directory` has numbers. Raises DevError."""
     with progress.step("drawing the plots"):
         done = subprocess.run(
-            [_PYTHON, "-m", "tools.bench.drawing", str(directory.resolve())], cwd=ROOT,
+            [sys.executable, "-m", "tools.bench.drawing", str(directory.resolve())], cwd=ROOT,
             env=process.environment(), check=False, capture_output=True, text=True)
     if done.returncode != 0:
         raise DevError(f"the plots could not be drawn:\n{done.stderr}")

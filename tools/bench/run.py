@@ -1,11 +1,9 @@
 """The description of a run, which is stored with its numbers."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 from tools.testbed.paths import ROOT
@@ -35,7 +33,7 @@ class Run:
         return {
             "command": self._command,
             "commit": self._commit,
-            "date": datetime.now(timezone.utc).date().isoformat(),
+            "date": datetime.now(UTC).date().isoformat(),
             "processors": len(os.sched_getaffinity(0)),
             "minutes": round((time.monotonic() - self._begin) / 60, 1),
         }

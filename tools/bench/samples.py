@@ -1,7 +1,5 @@
 """The times of calls in the output of bench-client."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from statistics import median

@@ -1,8 +1,6 @@
 """The states of LogicalVolumes that a watch has shown, and their times. Made from the watch's
 lines."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 

@@ -1,8 +1,6 @@
 """The numbers that the benches write into a directory, and those from which
 docs/reference/performance.md is made."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

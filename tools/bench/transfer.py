@@ -1,7 +1,5 @@
 """`./dev bench transfer`: backup and restore with lvmd, compared with restic alone."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,8 +1,6 @@
 """The test bed of backups: a thin volume with a tree and two snapshots of it, one before and one
 after a change, blank volumes for restores, and repositories in a directory of another disk."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

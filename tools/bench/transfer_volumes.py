@@ -1,8 +1,6 @@
 """The figures of `./dev bench transfer` that depend on the kind of volume: the virtual size of a thin
 one, and the temporary snapshot of a thick one. The times are those of whole lvmctl commands."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 from statistics import median

@@ -1,7 +1,5 @@
 """`./dev bench io`: fio on volumes of lvmd and on the same made by hand, and on limited volumes."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """A watch of one node's LogicalVolumes that records the time of each event."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Sequence
 from types import TracebackType

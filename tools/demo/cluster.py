@@ -2,8 +2,6 @@
 `./dev demo move` the retirement of a node. This is a separate program, which runs after `./dev` has
 built what it needs."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

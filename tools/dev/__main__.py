@@ -1,7 +1,5 @@
 """Entry point: `python3 -m tools.dev`, called by `./dev`."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 

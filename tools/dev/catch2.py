@@ -4,8 +4,6 @@ A program runs once, for all its items that pytest selects. A program of the ins
 the test VM, any other program runs on this host.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

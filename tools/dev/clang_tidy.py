@@ -10,8 +10,6 @@ analyzer checks a copy with such a name. The alternative, to analyze all headers
 gRPC and the standard library.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

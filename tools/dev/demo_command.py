@@ -2,8 +2,6 @@
 `./dev demo snapshot` backs up a volume, loses it and restores it. `./dev demo cluster` shows the life
 of a claim in a Kubernetes cluster, and `./dev demo move` its move to another node."""
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`./dev docs` builds the manual with MkDocs."""
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

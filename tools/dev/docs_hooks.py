@@ -2,8 +2,6 @@
 hooks adapt manual pages, links and the list of ADRs for the web pages. If the variable LVMD_URL is
 set, the pages have its value instead of its name."""
 
-from __future__ import annotations
-
 import html
 import logging
 import os

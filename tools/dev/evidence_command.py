@@ -1,7 +1,5 @@
 """`./dev evidence` lists the test cases and benchmark figures of each rule."""
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

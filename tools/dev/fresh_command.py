@@ -1,7 +1,5 @@
 """`./dev fresh` runs a command of `./dev` on a new Debian, where nothing is installed."""
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import os
@@ -9,7 +7,8 @@ import re
 import shutil
 import subprocess
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 
 from tools.testbed import packages, process
@@ -28,7 +27,7 @@ _VARIABLE = re.compile(
 _FILES = (
     "etc/resolv.conf", "etc/hosts", "etc/pip.conf", "etc/apt/auth.conf", "etc/apt/auth.conf.d",
     "usr/local/share/ca-certificates", "etc/ssl/certs/ca-certificates.crt")
-_HOME_FILES = (".config/go/env", ".config/pip/pip.conf")
+_HOME_FILES = (".config/go/env", ".config/pip/pip.conf", ".condarc")
 # Separate mount and PID namespaces: when the command ends, its mounts and processes end too.
 _ENTER = """
 mount -t proc proc "$0/proc"
@@ -45,7 +44,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         help="run ./dev CMD in a minimal Debian root with only git",
         description="Makes a minimal Debian root with only git, clones the current commit "
         "into it (without uncommitted changes), runs ./dev CMD there and ends with its exit code. "
-        "Only the host's network configuration is copied into it. Needs root.",
+        "Only the host's network configuration and its micromamba are copied into it. Needs root.",
     )
     parser.add_argument("--host", choices=("debian12", "debian13"), default="debian12",
                         help="the release of the root; default: debian12")
@@ -58,11 +57,23 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
     command = arguments.command[1:] if arguments.command[:1] == ["--"] else arguments.command
     if not command:
         raise DevError("fresh needs a command, for example: ./dev fresh demo")
-    if os.geteuid() != 0:
-        raise DevError("fresh mounts and changes root: run it as root (sudo ./dev fresh …)")
-    packages.ensure("fresh")
     commit = _commit()
-    suite = hosts.HOSTS[arguments.host].suite
+    with new_root(progress, hosts.HOSTS[arguments.host].suite) as root:
+        progress(f"commit {commit[:12]}, in the fresh root: ./dev {' '.join(command)}")
+        begin = time.monotonic()
+        code = run_inside(root, commit, ["./dev", *command])
+        seconds = time.monotonic() - begin
+        progress(f"fresh ./dev {' '.join(command)}: exit code {code} "
+                 f"after {int(seconds // 60)} min {seconds % 60:.0f} s")
+        return code
+
+
+@contextmanager
+def new_root(progress: Progress, suite: str) -> Iterator[Path]:
+    """A minimal Debian for `run_inside`, which exists during the block. Raises DevError."""
+    if os.geteuid() != 0:
+        raise DevError("a fresh Debian needs mounts and a change of root: run this as root (sudo ./dev …)")
+    packages.ensure("fresh")
     archive = _archive(progress, suite)
     work = CACHE / "fresh" / f"run-{os.getpid()}"
     root = work / "root"
@@ -71,14 +82,10 @@ def run(arguments: argparse.Namespace, progress: Progress) -> int:
             root.mkdir(parents=True)
             subprocess.run(["tar", "-xpf", archive, "-C", root, "--numeric-owner"], check=True)
             _copy_network(root, suite)
+            if micromamba := shutil.which("micromamba"):
+                shutil.copy(micromamba, root / "usr/local/bin")
             _git("bundle", "create", "--quiet", str(root / "root/lvmd.bundle"), "HEAD")
-        progress(f"commit {commit[:12]}, in the fresh root: ./dev {' '.join(command)}")
-        begin = time.monotonic()
-        code = _run_inside(root, commit, command)
-        seconds = time.monotonic() - begin
-        progress(f"fresh ./dev {' '.join(command)}: exit code {code} "
-                 f"after {int(seconds // 60)} min {seconds % 60:.0f} s")
-        return code
+        yield root
     finally:
         with progress.step("removing the Debian root"):
             _remove(work)
@@ -146,14 +153,15 @@ def _copy_network(root: Path, suite: str) -> None:
             shutil.copyfile(source, target)
 
 
-def _run_inside(root: Path, commit: str, command: list[str]) -> int:
+def run_inside(root: Path, commit: str, command: list[str]) -> int:
+    """Clones `commit`, which is HEAD or an ancestor, and returns the exit code of `command` there."""
     environment = {
         "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
         "LANG": "C.UTF-8", "TERM": os.environ.get("TERM", "dumb"), **variables(os.environ, root)}
     script = (
         "[ ! -d /usr/local/share/ca-certificates ] || update-ca-certificates >/dev/null 2>&1; "
         f"git -c advice.detachedHead=false clone --quiet /root/lvmd.bundle {_CLONE}; "
-        f"cd {_CLONE}; git checkout --quiet --detach {commit}; exec ./dev \"$@\"")
+        f"cd {_CLONE}; git checkout --quiet --detach {commit}; exec \"$@\"")
     words = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--propagation", "private",
              "/bin/sh", "-euc", _ENTER, str(root), "/bin/sh", "-euc", script, "sh", *command]
     return subprocess.run(words, env=environment, check=False).returncode

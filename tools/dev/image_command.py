@@ -1,8 +1,6 @@
 """`./dev image` builds the container images of lvmd-reconciler and csi-controller and the lists of
 their packages."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`./dev lint` runs the suite lint; with --full also a second compiler and clang-tidy."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time
@@ -25,7 +23,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "on every source file. Files without findings are not checked again until they change.",
     )
     parser.add_argument("--full", action="store_true",
-                        help="also build with clang 19 and run clang-tidy")
+                        help="also build with clang 22 and run clang-tidy")
     parser.add_argument("--accept-interface", action="store_true",
                         help="first record additions to the interface of clients "
                         "(tests/local/lint/interface.txt)")
@@ -58,8 +56,8 @@ def _clang_build(progress: Progress) -> Result:
     try:
         build.build(progress, build.CLANG)
     except DevError as error:
-        result.fail("clang++-19 -Werror", str(error))
+        result.fail("clang++-22 -Werror", str(error))
     else:
-        result.succeed("clang++-19 -Werror")
+        result.succeed("clang++-22 -Werror")
     result.seconds = time.monotonic() - begin
     return result

@@ -1,7 +1,5 @@
 """`./dev manifests` generates the plain manifests from the Helm chart."""
 
-from __future__ import annotations
-
 import argparse
 
 from tools.package import manifests

@@ -1,7 +1,5 @@
 """`./dev package` makes the packages and images for one architecture (docs/internals/releasing.md)."""
 
-from __future__ import annotations
-
 import argparse
 import email.utils
 import hashlib
@@ -11,7 +9,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tools.image import PROGRAMS, ImageError, build_image, build_installer, debian
+from tools.image import PROGRAMS, ImageError, build_image, build_installer, compiler, debian
 from tools.package import contents, symbols, sysroot
 from tools.testbed import packages, process, vm_session
 from tools.testbed.errors import DevError
@@ -73,6 +71,8 @@ def make(progress: Progress, output: Path, number: str, work: Path = BUILD / "pa
         root = sysroot.ensure(architecture, progress)
         env |= _cross_environment(root, work)
         options = [f"--host-arch={architecture}", "--no-check-builddeps"]
+    env["LVMD_LIBRARIES"] = ":".join(
+        str(root / each / debian.TRIPLETS[architecture]) for each in ("usr/lib", "lib"))
     modules = _add_third_party(source / "debian/third-party", root, progress)
     process.logged(f"building the Debian packages for {architecture}",
                    ["env", "--chdir", source, "dpkg-buildpackage", "--build=binary", "--no-sign", *options],
@@ -136,18 +136,15 @@ def _cross_environment(root: Path, work: Path) -> dict[str, str]:
     """Writes Meson's cross file into `work`."""
     triplet = debian.TRIPLETS[debian.architecture(root)]
     processor = triplet.partition("-")[0]
-    # The compiler's own libstdc++.a gets no security updates.
-    compiler = ["ccache", f"{triplet}-g++", f"--sysroot={root}", f"-ffile-prefix-map={root}=",
-                f"-L{root}/usr/lib/gcc/{triplet}/12"]
+    command = ["ccache", compiler.command(root), f"--sysroot={root}", f"-ffile-prefix-map={root}="]
     (work / "cross.ini").write_text(
-        f"[binaries]\ncpp = {compiler}\nar = '{triplet}-ar'\nstrip = '{triplet}-strip'\n"
+        f"[binaries]\ncpp = {command}\nar = '{triplet}-ar'\nstrip = '{triplet}-strip'\n"
         f"pkgconfig = 'pkg-config'\n[properties]\nneeds_exe_wrapper = true\n"
         f"[host_machine]\nsystem = 'linux'\ncpu_family = '{processor}'\ncpu = '{processor}'\n"
         "endian = 'little'\n")
     return {"DH_MESON_CROSS_FILE": str(work / "cross.ini"), "PKG_CONFIG_SYSROOT_DIR": str(root),
             "DEB_BUILD_OPTIONS": "nocheck",
-            "PKG_CONFIG_LIBDIR": f"{root}/usr/lib/{triplet}/pkgconfig:{root}/usr/share/pkgconfig",
-            "LVMD_LIBRARIES": f"{root}/usr/lib/{triplet}:{root}/lib/{triplet}"}
+            "PKG_CONFIG_LIBDIR": f"{root}/usr/lib/{triplet}/pkgconfig:{root}/usr/share/pkgconfig"}
 
 
 def _add_third_party(directory: Path, root: Path, progress: Progress) -> list[contents.GoModule]:
@@ -194,7 +191,7 @@ def _make_images(tree: Path, made: Path, root: Path, number: str, progress: Prog
         subprocess.run([strip, tree / "usr/bin" / program], check=True)
         try:
             with progress.step(f"packing the image of {program}"):
-                build_image(tree, program, made, contents.LINKED_IN, root, number)
+                build_image(tree, program, made, contents.linked_in(root), root, number)
         except ImageError as error:
             raise DevError(f"the image of {program} could not be made: {error}") from error
 

@@ -1,7 +1,5 @@
 """Runs the parts of suites. Each part is one run of pytest, and its report has the results."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import signal

@@ -1,8 +1,6 @@
 """The plugin of `./dev test` for pytest: Catch2 programs and fuzzers as test cases, the time limit
 of a suite, failures for skipped test cases, and the record of each file."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -4,8 +4,6 @@ It is a text file with one line for each result, and names only paths within the
 run can continue on another machine. Processes append to it, and the last line for a file counts.
 """
 
-from __future__ import annotations
-
 import functools
 import hashlib
 import subprocess

@@ -1,8 +1,6 @@
 """`./dev release` makes a directory that a static web server can publish
 (docs/internals/releasing.md)."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

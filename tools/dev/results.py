@@ -1,7 +1,5 @@
 """The results of a run: one entry per test case."""
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ To add cases, add a file that a pattern below matches. A case with the mark `lon
 of a file long_*.py has, runs in one of the suites LONG and not in CI.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -99,7 +97,7 @@ class Suite:
         groups = {group for part in self.parts for group in part.groups}
         built = {group for part in self.parts if "build" in part.groups
                  for group in part.variant.groups}
-        return groups | built | {"base", "test"}
+        return groups | built | {"base"}
 
 
 _BUILD, _VM, _E2E = ("build",), ("build", "vm"), ("build", "vm", "e2e")

@@ -1,8 +1,6 @@
 """Parts of suites run at the same time or one after another, and each is counted after any
 error."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

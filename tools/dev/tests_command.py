@@ -1,7 +1,5 @@
 """`./dev test` runs the suites and counts the results."""
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import math

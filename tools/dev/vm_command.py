@@ -1,7 +1,5 @@
 """`./dev vm` and `./dev vm run`: interactive use of the test VM."""
 
-from __future__ import annotations
-
 import argparse
 import shlex
 import sys

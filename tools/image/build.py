@@ -1,13 +1,11 @@
 """Makes an image from an installed program, with exactly the files that it needs."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import debian, libraries, oci, sbom
+from . import compiler, debian, libraries, oci, sbom
 from .errors import ImageError
 from .tree import File, Tree
 
@@ -17,7 +15,7 @@ INSTALLER = "lvmd-installer"
 IMAGES = (*PROGRAMS, INSTALLER)
 """The images of a release."""
 USER = 65532
-MAX_BYTES = 40_000_000
+MAX_BYTES = 45_000_000
 _CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 _PACKAGING = Path(__file__).resolve().parents[2] / "packaging"
 # What packaging/installer/run and the idle container need, by their paths in Debian's packages.
@@ -38,14 +36,14 @@ class Image:
 
 
 def build_image(installed: Path, program: str, output: Path,
-                linked_in: Sequence[str] = _COMPILED_IN, root: Path = debian.HOST,
+                linked_in: Sequence[debian.Package] = (), root: Path = debian.HOST,
                 version: str = "") -> Image:
     """Makes the image of `program`, one of PROGRAMS, from `installed` (made by `meson install
     --destdir`) in the directory `output`, and its list of contents. Raises ImageError. `linked_in`
-    are the Debian packages whose code is part of the program. `root` has the libraries that it was
+    is the code that is part of the program; by default, the header-only libraries. `root` has the libraries that it was
     built with. Without `version`, this host must be able to run the program.
 
-    The same program and the same Debian packages give the same bytes.
+    The same program, compiler and Debian packages give the same bytes.
     """
     path = f"/usr/bin/{program}"
     executable = installed / path.lstrip("/")
@@ -54,6 +52,7 @@ def build_image(installed: Path, program: str, output: Path,
     if tree.size > MAX_BYTES:
         raise ImageError(f"the image of {program} has {tree.size} bytes of files; "
                          f"the limit is {MAX_BYTES}")
+    linked_in = linked_in or [debian.described(name, root) for name in _COMPILED_IN]
     return _pack(tree, program, version, output, [path], linked_in, root)
 
 
@@ -72,7 +71,7 @@ def build_installer(deb: Path, rpm: Path, version: str, output: Path, root: Path
 
 
 def _pack(tree: Tree, program: str, version: str, output: Path, command: list[str],
-          linked_in: Sequence[str], root: Path) -> Image:
+          linked_in: Sequence[debian.Package], root: Path) -> Image:
     time = _time()
     architecture = debian.architecture(root)
     name = f"localhost/{program}:{version}"
@@ -86,10 +85,10 @@ def _pack(tree: Tree, program: str, version: str, output: Path, command: list[st
                        "org.opencontainers.image.version": version,
                        "org.opencontainers.image.licenses": "Apache-2.0"},
         }))
-    used = sorted({file.package for file in tree.files.values() if file.package})
-    listing = sbom.document(program, version, digest, time, tree,
-                            [debian.described(package, root) for package in used],
-                            [debian.described(package, root) for package in linked_in])
+    names = sorted({file.package for file in tree.files.values() if file.package})
+    used = [compiler.package(root) if each == compiler.PACKAGE else debian.described(each, root)
+            for each in names]
+    listing = sbom.document(program, version, digest, time, tree, used, linked_in)
     stem = f"{program}-{version}-{architecture}"
     made = Image(output / f"{stem}.oci.tar", output / f"{stem}.spdx.json", name, digest, tree.size)
     output.mkdir(parents=True, exist_ok=True)
@@ -112,11 +111,13 @@ def _add_program(tree: Tree, program: Path, path: str, root: Path, owner: str | 
     """Also adds its libraries. `owner` is its Debian package."""
     tree.add(path, File(program.read_bytes(), 0o755, owner))
     needed = libraries.needed(program, root)
-    for library, package in debian.owners(needed, root).items():
+    owners = debian.owners([each for each in needed if each.name not in compiler.LIBRARIES], root)
+    for library in needed:
+        file = (File(debian.below(root, library).read_bytes(), 0o755, owners[library]) if library in owners
+                else File(compiler.stripped_library(library.name, root), 0o755, compiler.PACKAGE))
         # By the requested name, without the links to it. The linker's path is fixed.
         directory = "" if library == needed[0] else "/usr"
-        tree.add(directory + str(library).removeprefix("/usr"),
-                 File(debian.below(root, library).read_bytes(), 0o755, package))
+        tree.add(directory + str(library).removeprefix("/usr"), file)
 
 
 def _certificates(root: Path) -> bytes:

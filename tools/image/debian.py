@@ -1,8 +1,6 @@
 """Debian's information about the files of this host or of a sysroot: the package of a file, and its
 version."""
 
-from __future__ import annotations
-
 import functools
 import os
 import platform
@@ -23,8 +21,8 @@ class Package:
     name: str
     version: str
     architecture: str
-    source: str
-    """The name of the source package."""
+    source: str | None
+    """The name of the source package. None: it is a part of GCC, and does not come from Debian."""
 
 
 def below(root: Path, path: Path) -> Path:

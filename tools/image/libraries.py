@@ -1,17 +1,15 @@
 """The shared libraries that a program needs. The program may be for another architecture."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 
-from . import debian
+from . import compiler, debian
 from .errors import ImageError
 
 
 def needed(program: Path, root: Path = debian.HOST) -> list[Path]:
     """The dynamic linker and then the libraries, by their paths in `root`. Raises ImageError if one
-    is missing."""
+    is missing. A runtime library needs what the compiler's copy of it needs."""
     linker = re.search(r"program interpreter: (\S+)]", _headers(program))
     if linker is None:
         raise ImageError(f"{program} is not a dynamically linked program")
@@ -26,7 +24,8 @@ def needed(program: Path, root: Path = debian.HOST) -> list[Path]:
             if not places:
                 raise ImageError(f"{program} needs {name}, which {root} does not have")
             found[name] = places[0]
-            users.append(debian.below(root, places[0]))
+            users.append(compiler.library(name, root) if name in compiler.LIBRARIES
+                         else debian.below(root, places[0]))
     return list(found.values())
 
 

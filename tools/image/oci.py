@@ -1,7 +1,5 @@
 """An OCI image layout in one tar archive, which podman, skopeo, ctr and docker load."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """Copies an image to a registry."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The contents of an image, as SPDX 2.3 in JSON."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Sequence
@@ -43,7 +41,7 @@ def document(name: str, version: str, digest: str, time: int, tree: Tree,
     }
     return json.dumps({
         **header(f"{name}-{version}", digest, time),
-        "packages": [image, *(debian_package(each) for each in (*packages, *compiled_in))],
+        "packages": [image, *(third_party(each) for each in dict.fromkeys((*packages, *compiled_in)))],
         "files": listed,
         "relationships": relations,
     }, indent=2) + "\n"
@@ -61,7 +59,11 @@ def header(name: str, unique: str, time: int) -> dict[str, Any]:
     }
 
 
-def debian_package(source: Package) -> dict[str, Any]:
+def third_party(source: Package) -> dict[str, Any]:
+    if source.source is None:
+        return {**package(_id(source), source.name, source.version),
+                "sourceInfo": "the runtime libraries of the GCC that compiled lvmd",
+                "licenseDeclared": "GPL-3.0-or-later WITH GCC-exception-3.1"}
     locator = (f"pkg:deb/debian/{source.name}@{source.version.replace('+', '%2B')}"
                f"?arch={source.architecture}&distro={debian.codename()}")
     return {
@@ -79,7 +81,8 @@ def package(reference: str, name: str, version: str) -> dict[str, Any]:
 
 
 def _id(source: Package) -> str:
-    return "SPDXRef-deb-" + source.name.replace("+", "-plus").replace("_", "-")
+    origin = "deb" if source.source else "gcc"
+    return f"SPDXRef-{origin}-" + source.name.replace("+", "-plus").replace("_", "-")
 
 
 def relation(subject: str, kind: str, other: str) -> dict[str, str]:

@@ -1,7 +1,5 @@
 """The layer, the archive, and the libraries of a program, with small examples."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io
@@ -80,8 +78,8 @@ class Libraries(unittest.TestCase):
     def test_the_libraries_are_those_that_the_linker_loads(self) -> None:
         """apt needs some of its libraries only through others."""
         loaded = re.findall(r"(/\S+) \(0x", subprocess.check_output(["ldd", "/usr/bin/apt"], text=True))
-        self.assertCountEqual([path.resolve() for path in libraries.needed(Path("/usr/bin/apt"))],
-                              [Path(path).resolve() for path in loaded])
+        self.assertCountEqual([path.name for path in libraries.needed(Path("/usr/bin/apt"))],
+                              [Path(path).name for path in loaded])
 
     def test_a_missing_library_is_named(self) -> None:
         program = Path(self.enterContext(tempfile.TemporaryDirectory()), "a")

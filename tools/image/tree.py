@@ -1,7 +1,5 @@
 """The files of an image, and the layer made of them."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import tarfile
@@ -14,7 +12,7 @@ class File:
     content: bytes
     mode: int
     package: str | None = None
-    """The Debian package of the file; None: it belongs to lvmd."""
+    """The package of the file; None: it belongs to lvmd."""
 
 
 class Tree:

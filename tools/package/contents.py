@@ -1,7 +1,5 @@
 """The third-party code in the packages: its licences, and its list in SPDX."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re
@@ -9,12 +7,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from tools.image import debian, sbom
+from tools.image import compiler, debian, sbom
 
-LINKED_IN = (
+_LINKED_IN = (
     "libabsl-dev", "libc-ares-dev", "libcli11-dev", "libfmt-dev", "libgrpc++-dev", "libgrpc-dev",
-    "libprotobuf-dev", "libre2-dev", "libstdc++-12-dev", "libyaml-cpp-dev", "nlohmann-json3-dev")
-"""The Debian packages whose code is part of the programs of a portable build."""
+    "libprotobuf-dev", "libre2-dev", "libyaml-cpp-dev", "nlohmann-json3-dev")
 _PRIVATE_LIBRARY = "libprometheus-cpp-core1.0"
 
 
@@ -29,6 +26,11 @@ class GoModule:
                       if path.is_file() and re.match("(?i)licen[cs]e|copying|notice", path.name))
 
 
+def linked_in(root: Path) -> list[debian.Package]:
+    """The libraries whose code is part of the programs of a portable build."""
+    return [*(debian.described(name, root) for name in _LINKED_IN), compiler.package(root)]
+
+
 def go_modules(build_info: str) -> list[GoModule]:
     """The modules in the output of `go version -m`."""
     return [GoModule(*found) for found in re.findall(r"(?m)^\t(?:mod|dep)\t(\S+)\t(\S+)", build_info)]
@@ -37,7 +39,9 @@ def go_modules(build_info: str) -> list[GoModule]:
 def licences(modules: Sequence[GoModule], module_cache: Path, go_root: Path, root: Path) -> str:
     """All licence texts in one text. `root` has the libraries. Raises FileNotFoundError if a module has none."""
     files = [(name, root / "usr/share/doc" / name / "copyright")
-             for name in (*LINKED_IN, _PRIVATE_LIBRARY)]
+             for name in (*_LINKED_IN, _PRIVATE_LIBRARY)]
+    # The licence of the runtime libraries is the same in Debian's GCC.
+    files.append((compiler.PACKAGE, root / "usr/share/doc/gcc-12-base/copyright"))
     files.append(("Go", go_root / "LICENSE"))
     for module in modules:
         found = module.licences(module_cache)
@@ -51,8 +55,8 @@ def licences(modules: Sequence[GoModule], module_cache: Path, go_root: Path, roo
 def spdx(version: str, time: int, packages: Sequence[Path], modules: Sequence[GoModule],
          root: Path) -> str:
     """Describes the package files, and what each of them contains."""
-    libraries = [sbom.debian_package(debian.described(name, root)) for name in LINKED_IN]
-    with_daemon = [sbom.debian_package(debian.described(_PRIVATE_LIBRARY, root))] + [
+    libraries = [sbom.third_party(each) for each in linked_in(root)]
+    with_daemon = [sbom.third_party(debian.described(_PRIVATE_LIBRARY, root))] + [
         {**sbom.package(f"SPDXRef-go-{number}", module.path, module.version),
          "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
                            "referenceLocator": f"pkg:golang/{module.path}@{module.version}"}]}

@@ -1,7 +1,5 @@
 """Generates the plain manifests in packaging/kubernetes from the chart."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 

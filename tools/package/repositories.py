@@ -1,8 +1,6 @@
 """The signed indexes of a release. Each function indexes all versions in its directory, and raises
 DevError. `key` is the fingerprint of a secret key in the user's GnuPG."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import os

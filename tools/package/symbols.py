@@ -1,7 +1,5 @@
 """Checks that a program needs only libraries and symbol versions that every supported host has."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

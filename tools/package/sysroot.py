@@ -4,8 +4,6 @@ Multiarch cannot install them beside the host's: the packages of LVM, yaml-cpp a
 conflict. A directory also needs no root, and runs no foreign program.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
@@ -29,7 +27,7 @@ def ensure(architecture: str, progress: Progress) -> Path:
                 "Dir::State::status": os.devnull, "Debug::NoLocking": "true"}
     apt = ["apt-get", "--quiet", *(f"--option={name}={value}" for name, value in settings.items())]
     libraries = re.findall(r"[\w+-]+-dev\b", (ROOT / "packaging/debian/control").read_text())
-    install = [*apt, "install", "--yes", *libraries, "libstdc++-12-dev", "ca-certificates",
+    install = [*apt, "install", "--yes", *libraries, "libc6-dev", "ca-certificates",
                "coreutils", "dash"]
     process.logged(f"looking for the libraries for {architecture}", [*apt, "update"], progress,
                    log_name="sysroot")

@@ -1,7 +1,5 @@
 """Builds with Meson and Ninja, and makes the tree that is installed on a host."""
 
-from __future__ import annotations
-
 import contextlib
 import fcntl
 import hashlib
@@ -50,7 +48,7 @@ _GCC = ("-Dwerror=true", *_UNITY,
 GCC = Variant("gcc", "g++", (*_GCC, "-Doptimization=g"), ("base", "build"))
 # For benchmarks and container images.
 OPTIMIZED = Variant("optimized", "g++", _GCC, ("base", "build"))
-CLANG = Variant("clang", "clang++-19",
+CLANG = Variant("clang", "clang++-22",
                 ("-Dwerror=true", *_UNITY, "-Db_pch=false", "-Doptimization=0", "-Ddebug=false"),
                 ("base", "build", "full"))
 
@@ -76,7 +74,7 @@ THREAD = Variant(
 
 # The fuzzers, with all code that they use.
 FUZZ = Variant(
-    "fuzz", "clang++-19",
+    "fuzz", "clang++-22",
     ("-Dwerror=true", "-Dtests=false", "-Dfuzz=true", "-Db_sanitize=address,undefined",
      "-Db_lundef=false", "-Dcpp_args=-fsanitize=fuzzer-no-link -fno-sanitize-recover=all"),
     ("base", "build", "fuzz"),
@@ -204,6 +202,10 @@ def _configure(variant: Variant, progress: Progress) -> None:
     shutil.rmtree(variant.directory, ignore_errors=True)
     env = process.environment()
     env["CXX"] = f"ccache {variant.compiler}" if shutil.which("ccache") else variant.compiler
+    if variant.compiler != GCC.compiler:
+        # By itself, clang takes the C++ library of Debian's GCC.
+        libgcc = subprocess.check_output([GCC.compiler, "-print-libgcc-file-name"], text=True)
+        env["CXX"] += f" --gcc-install-dir={Path(libgcc.strip()).parent.resolve()}"
     process.logged(
         f"configuring for {version}",
         ["meson", "setup", variant.directory, *variant.options], progress,

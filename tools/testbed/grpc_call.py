@@ -3,8 +3,6 @@
 A request is passed on standard input, so that its content is in no argument, environment or file.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import dataclass, field

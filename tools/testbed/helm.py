@@ -1,7 +1,5 @@
 """Helm, with lvmd's chart."""
 
-from __future__ import annotations
-
 import functools
 import os
 import re

@@ -1,7 +1,5 @@
 """A node for cases in Python: the test VM with a volume group, and lvmd as a systemd unit."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import dataclass

@@ -1,8 +1,6 @@
 """Runs other programs with their output in a log, and prints the end of the log when they fail. Ends
 them with this process."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import signal

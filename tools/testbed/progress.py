@@ -1,7 +1,5 @@
 """Prints the progress of long steps on stderr, with the time since the command began."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

@@ -1,7 +1,5 @@
 """A restored test VM with this build installed. Its errors are DevErrors."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil
@@ -10,6 +8,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
+
+from tools.image import compiler
 
 from . import build, packages, process, vm
 from .build import Tree
@@ -106,3 +106,5 @@ def _add_libraries(tree: Path) -> None:
     directory.mkdir(parents=True, exist_ok=True)
     for name, path in set(_OWN_LIBRARY.findall(listed)):
         shutil.copyfile(path, directory / name)
+    for name in compiler.LIBRARIES:
+        (directory / name).write_bytes(compiler.stripped_library(name))

@@ -1,7 +1,5 @@
 """Compares the actual state with the expected state."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

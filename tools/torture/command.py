@@ -1,7 +1,5 @@
 """`./dev torture`: sends random requests while it injects faults, in the test VM."""
 
-from __future__ import annotations
-
 import argparse
 import random
 import shutil

@@ -1,7 +1,5 @@
 """Draws combinations for the tenants, and prefers those that reach new pairs."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Set
 from dataclasses import replace

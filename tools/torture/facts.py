@@ -1,8 +1,6 @@
 """The actual state: the views of LVM and device-mapper, lvmd's responses, records, mounts and
 processes."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import Any

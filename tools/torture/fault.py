@@ -1,7 +1,5 @@
 """The base class of faults."""
 
-from __future__ import annotations
-
 import random
 from abc import ABC, abstractmethod
 

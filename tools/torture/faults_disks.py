@@ -1,8 +1,6 @@
 """Disks that hang, fail and disappear, and full pools and groups. Each of them affects only one of
 the groups."""
 
-from __future__ import annotations
-
 from .fault import Fault
 from .layout import (
     FAULTY_GROUP, MIRRORED_GROUP, POOL, POOL_DISK, PV_BYTES, PV_START_SECTORS, PVS, linear_table,

@@ -1,8 +1,6 @@
 """Members of the tenants' md mirror that die, get bad sectors, return with old data, or are
 replaced."""
 
-from __future__ import annotations
-
 from .fault import Fault
 from .layout import DATA_OFFSET, MEMBER_BYTES, MEMBERS, SIDES, linear_table
 from .tenants.combination import MIB

@@ -1,7 +1,5 @@
 """Processes that are killed, stopped and restarted."""
 
-from __future__ import annotations
-
 from .fault import Fault
 from .layout import CONFIG, GROUPS
 

@@ -1,7 +1,5 @@
 """The node under test: a VM with the groups of layout.py, lvmd with its unit, and the client."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import Any

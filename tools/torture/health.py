@@ -1,7 +1,5 @@
 """Reads from the client's journal what health reported during a fault and after it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -1,8 +1,6 @@
 """The layout of the node under test: three volume groups, each with a thin pool and two classes.
 The lanes of the client use two of them, and the tenants use the third, which is on an md mirror."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from .tenants.combination import GROUP as TENANT_GROUP

@@ -5,8 +5,6 @@ changed nothing. A request whose response was lost may have been executed or not
 request gets a response.
 """
 
-from __future__ import annotations
-
 import errno
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Plans the client's requests of one round from a seed, assuming that all requests succeed."""
 
-from __future__ import annotations
-
 import json
 import random
 from dataclasses import dataclass, field

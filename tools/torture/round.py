@@ -1,8 +1,6 @@
 """Rounds come in pairs. In the first, the tenants work without faults. In the second, the client
 joins them while one kind of fault is injected, and then the states are compared."""
 
-from __future__ import annotations
-
 import random
 import time
 from contextlib import suppress

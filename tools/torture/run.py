@@ -1,7 +1,5 @@
 """A torture run: rounds until the time limit."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The results of a run, by kind of fault."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from dataclasses import asdict, dataclass, field

@@ -1,7 +1,5 @@
 """Starts and ends the tenants of one combination in the VM, and reads their journal."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

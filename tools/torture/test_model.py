@@ -1,7 +1,5 @@
 """The torture run detects the faults that it looks for."""
 
-from __future__ import annotations
-
 import errno
 import json
 import random

@@ -1,7 +1,5 @@
 """Shows that the tenants would make each kind of finding, and that they permit what is right."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A backup schedule as the chart renders it."""
 
-from __future__ import annotations
-
 import json
 import re
 import tempfile

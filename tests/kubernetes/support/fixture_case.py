@@ -1,7 +1,5 @@
 """The base class that the suites `api` and `cluster` share."""
 
-from __future__ import annotations
-
 import time
 import unittest
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Runs commands of the manual against a cluster."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from pathlib import Path

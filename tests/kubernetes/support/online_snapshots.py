@@ -1,8 +1,6 @@
 """The objects behind an online snapshot. In a cluster, controllers create them; here the cases
 do."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

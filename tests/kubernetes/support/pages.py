@@ -1,7 +1,5 @@
 """Reads the pages for probes and metrics."""
 
-from __future__ import annotations
-
 import urllib.error
 import urllib.request
 

@@ -1,8 +1,6 @@
 """What a process of a container without any privilege has in common, in
 docs/internals/reconciler.md and docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import unittest
 
 _USER = "65532"

@@ -1,7 +1,5 @@
 """The alerting rules behave as alert_cases.yaml says, and the documents describe them."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import unittest

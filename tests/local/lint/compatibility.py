@@ -1,8 +1,6 @@
 """Compares docs/reference/compatibility.md with the two lists that it explains: the differential
 run's intended differences, and the remarks on TopoLVM in docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

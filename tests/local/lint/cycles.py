@@ -1,7 +1,5 @@
 """Finds cycles of directories in the includes of C++ files and the imports of Python files."""
 
-from __future__ import annotations
-
 import ast
 import graphlib
 from collections.abc import Iterable, Iterator

@@ -3,8 +3,6 @@
 The table is the only list of allowed dependencies. A meson.build names those that the linker needs.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -5,8 +5,6 @@ A case cites the ids of rules in brackets: a Catch2 case in its name (`a negativ
 benchmarks are in `tools/bench/figures.py`. All fuzzers cite E-FUZZ-1.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

@@ -1,7 +1,5 @@
 """Finds every #include that the table of modules does not allow."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

@@ -5,8 +5,6 @@ one of the programs, a field of a CRD, a metric or a label of metrics, a key of 
 Names may be added, but not removed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

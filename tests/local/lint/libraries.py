@@ -1,7 +1,5 @@
 """Libraries by the names that docs/internals/modules.md uses: their headers and shared objects."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Finds every shared library of an installed program that the table of modules does not allow."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from pathlib import Path

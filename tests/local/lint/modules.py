@@ -5,8 +5,6 @@ The second lists modules (in backticks) and libraries, separated by commas. The 
 libc and the kernel's headers are not listed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

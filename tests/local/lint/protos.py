@@ -1,7 +1,5 @@
 """The contents of a .proto file: its calls, fields and enum values."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

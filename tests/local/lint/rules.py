@@ -2,8 +2,6 @@
 docs/internals/csi.md and the goals of docs/internals/goals.md from their tables, and the rules in
 the comments of protos/lvmd.proto."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

@@ -5,7 +5,7 @@ import subprocess
 from .check import Check
 from .tree import CPP, ROOT, files
 
-PROGRAM = "clang-format-19"
+PROGRAM = "clang-format-22"
 
 
 class Format(Check):

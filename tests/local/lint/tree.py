@@ -1,7 +1,5 @@
 """The files that belong to the repository."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

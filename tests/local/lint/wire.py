@@ -1,8 +1,6 @@
 """The fields of protos/lvmd.proto without a rule, and the services of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import re
 
 

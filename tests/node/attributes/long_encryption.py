@@ -1,7 +1,5 @@
 """Encrypted volumes. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -1,8 +1,6 @@
 """IO limits, thin pools that grow, and mkfs options. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,8 +1,6 @@
 """Mount operations and transfers of throttled or slow volumes. At the limits of these cases, the IO
 would take longer than any call may. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.support.attributes_node import CLASSES, AttributesHost, host, shared  # noqa: F401 (fixtures)

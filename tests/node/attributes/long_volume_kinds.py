@@ -1,8 +1,6 @@
 """The node service treats all kinds of volumes alike: plain or encrypted, file system or raw block,
 new or copied [P-CRYPT-8]. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

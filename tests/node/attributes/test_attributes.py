@@ -1,8 +1,6 @@
 """One case for each optional feature, in one VM and, except for the erasure, on one volume that has
 them all. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.support.lvmctl_host import FAILED

@@ -1,7 +1,5 @@
 """The result of a transfer is judged by the repository and by a usable volume."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterator

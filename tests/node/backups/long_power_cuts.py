@@ -1,8 +1,6 @@
 """The power fails during a transfer, and the node boots again. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 
 from tests.node.support.stores import S3Store, SlowRelay

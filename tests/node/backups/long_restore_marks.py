@@ -2,8 +2,6 @@
 repeated call, and a restore that is interrupted at any point can be started again. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import shlex
 import unittest
 from typing import Any

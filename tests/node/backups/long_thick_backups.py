@@ -1,7 +1,5 @@
 """Thick volumes are backed up from a temporary snapshot, which never harms them and never stays."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

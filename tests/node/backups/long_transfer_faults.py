@@ -1,8 +1,6 @@
 """Transfers that fail: the errors, the remaining state, and the success of the same transfer
 afterwards. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 from typing import Any
 

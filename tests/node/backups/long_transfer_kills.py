@@ -1,8 +1,6 @@
 """Mover and lvmd are killed at each moment of a transfer. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 from collections.abc import Callable
 from typing import Any

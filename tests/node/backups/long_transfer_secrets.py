@@ -1,8 +1,6 @@
 """No other user can read a secret, neither while a transfer runs nor after a crash. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 from pathlib import Path
 

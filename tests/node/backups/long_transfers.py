@@ -1,8 +1,6 @@
 """Cases like those of test_transfers.py and long_transfer_faults.py that take many minutes. The ids
 in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 from typing import Any
 

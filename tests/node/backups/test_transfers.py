@@ -1,8 +1,6 @@
 """Backups and restores of an operator, checked from outside: with calls, with restic, and with an
 independent comparison of trees. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 from typing import Any
 

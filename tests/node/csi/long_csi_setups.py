@@ -1,8 +1,6 @@
 """Other people's mount options, kubelet directories and volumes: one matrix for each kind. The ids
 in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import json
 import re
 import uuid

@@ -1,8 +1,6 @@
 """lvmd for an administrator: start, sockets, command line, and the data on volumes. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import re
 import time
 import unittest

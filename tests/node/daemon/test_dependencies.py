@@ -1,8 +1,6 @@
 """A dependency of LVM and lvmd has failed, or is full or read-only: time limits, the cause in the
 response, and no incomplete change. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 
 import pytest

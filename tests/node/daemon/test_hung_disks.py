@@ -1,8 +1,6 @@
 """The disk of one volume group hangs: all other groups work, health reports it in time, and its
 effects end without intervention. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import json
 import time
 import unittest

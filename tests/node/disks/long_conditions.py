@@ -1,7 +1,5 @@
 """Faults around a volume: each view reports the cause, and the remedy that it names works."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

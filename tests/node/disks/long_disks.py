@@ -1,7 +1,5 @@
 """The commands for disks, under writers, in full pools, and with disks that fail meanwhile."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """md's mirrors below the PV, with disks that die, have bad sectors, or return with old data."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """PostgreSQL runs under pgbench while both disks of its mirror die, one after the other."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A mirror outlives its disks. long_mirrors.py, long_disks.py and long_conditions.py have the variations."""
 
-from __future__ import annotations
-
 from tests.node.support.disk_host import DISKS, disk_host
 from tests.node.support.lvmctl_host import MOUNTS
 

@@ -1,8 +1,6 @@
 """Hosts with multipathd or with SELinux. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

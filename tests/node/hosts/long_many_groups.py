@@ -1,7 +1,5 @@
 """Fifty volume groups on one host. The ids in brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import time
 import unittest
 

@@ -1,7 +1,5 @@
 """udev has a volume open for some seconds, as it does when it scans a busy disk."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

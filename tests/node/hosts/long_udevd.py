@@ -1,8 +1,6 @@
 """udevd does not run: lvmd does not need it, and LVM waits for it, for half a minute. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 
 from tools.testbed.node import Node, machine

@@ -1,8 +1,6 @@
 """The life of volumes on another distribution than that of the other cases. The ids in brackets are
 rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,8 +1,6 @@
 """What an ordinary host needs on its first day. The ids in brackets are rules of
 docs/internals/protocol.md. /dev/vdb to /dev/vdg are empty disks of 8 GiB."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

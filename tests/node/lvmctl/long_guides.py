@@ -1,8 +1,6 @@
 """The manual's commands for a host run unchanged. The log has each block and its output, from which
 the manual takes its examples."""
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Iterator

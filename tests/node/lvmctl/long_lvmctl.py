@@ -1,8 +1,6 @@
 """lvmctl with the real daemon: formats, terminals, shells, and backups that go wrong. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

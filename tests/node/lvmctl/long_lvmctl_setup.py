@@ -1,7 +1,5 @@
 """`lvmctl setup` and `lvmctl doctor`, each case on a new host. /dev/vdb to /dev/vdg are empty disks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -2,8 +2,6 @@
 long_lvmctl_setup.py have the slower cases. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -2,8 +2,6 @@
 reconciler reads a directory of manifests, so the cases need no Kubernetes. The ids in brackets are
 rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 import unittest
 

@@ -1,7 +1,5 @@
 """`lvmctl move` never removes or hides the newest data, and the commands that it advises work."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from datetime import datetime

@@ -1,7 +1,5 @@
 """`lvmctl move` ends with the same bytes in the new class, or with an intact volume."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

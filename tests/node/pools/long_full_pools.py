@@ -1,7 +1,5 @@
 """Pools that fill during a shutdown or an unmount, and pools whose metadata fills."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

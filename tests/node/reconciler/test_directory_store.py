@@ -1,8 +1,6 @@
 """lvmd-reconciler on a directory of manifests, on a node. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import unittest
 
 import pytest

@@ -1,7 +1,5 @@
 """The worker is killed at each step with which LVM activates a new volume of each layout."""
 
-from __future__ import annotations
-
 import itertools
 
 from tests.node.support.recovery_case import MIB, WORKER, RecoveryCase

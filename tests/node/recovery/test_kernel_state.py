@@ -1,8 +1,6 @@
 """OK means that the kernel agrees, and recovery undoes what LVM has left halfway. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

@@ -1,8 +1,6 @@
 """The removal of a volume relieves a full pool. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.support.pool_node import (  # noqa: F401 (fixtures)

@@ -1,8 +1,6 @@
 """Removed volumes that lvmd keeps: crashes, the needs of live volumes, and clocks. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,8 +1,6 @@
 """The data of a removed volume does not reach the next one. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

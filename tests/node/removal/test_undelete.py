@@ -1,7 +1,5 @@
 """A removal can be undone. long_undelete.py has the variations."""
 
-from __future__ import annotations
-
 from tests.node.support.disk_host import disk_host
 from tests.node.support.lvmctl_host import DENIED, FAILED, member_of
 

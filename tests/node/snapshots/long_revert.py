@@ -1,7 +1,5 @@
 """A revert gives a volume the content of its snapshot, or leaves it as it is."""
 
-from __future__ import annotations
-
 import re
 import uuid
 from collections.abc import Iterator

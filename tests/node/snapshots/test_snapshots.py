@@ -1,8 +1,6 @@
 """A snapshot is complete or it is an error, and it harms no other volume. The ids in brackets are
 rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.node.support.csi_node import ok

@@ -1,7 +1,5 @@
 """The node of the cases about encryption, IO limits, pools that grow, and mkfs options."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any

@@ -1,7 +1,5 @@
 """A volume for which a case makes kubelet's calls."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import uuid

@@ -1,7 +1,5 @@
 """A node with the CSI driver, on which a case does kubelet's work."""
 
-from __future__ import annotations
-
 import hashlib
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A host whose disks a case can pull and attach. Its volume group is `vg`, and lvmd serves kubelet."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

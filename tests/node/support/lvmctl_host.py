@@ -1,7 +1,5 @@
 """A host on which a case runs lvmctl. It has neither a volume group nor lvmd.yaml at first."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """A host with several classes between which `lvmctl move` moves volumes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

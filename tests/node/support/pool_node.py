@@ -1,7 +1,5 @@
 """The node of the cases in which snapshots and erasures meet writers and pools that fill."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Debian's Prometheus on the host, with the project's alerting rules and one target."""
 
-from __future__ import annotations
-
 import json
 import tempfile
 import time

@@ -1,7 +1,5 @@
 """A node on which cases interrupt LVM, or let the kernel and the metadata diverge."""
 
-from __future__ import annotations
-
 import unittest
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The node on which the cases of `long_setups*.py` try other people's set-ups."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

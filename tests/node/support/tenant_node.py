@@ -1,7 +1,5 @@
 """A node whose tenants write hostile images into raw block volumes."""
 
-from __future__ import annotations
-
 import re
 import uuid
 from pathlib import Path

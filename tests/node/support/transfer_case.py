@@ -1,7 +1,5 @@
 """The base class of the cases of transfers: a VM, the stores' programs, and checks afterwards."""
 
-from __future__ import annotations
-
 import tempfile
 import unittest
 from pathlib import Path

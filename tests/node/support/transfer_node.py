@@ -1,8 +1,6 @@
 """A node on which volumes are mounted, backed up and restored: two VGs, and a disk for
 repositories."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import time

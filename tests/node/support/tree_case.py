@@ -1,7 +1,5 @@
 """Backs up and restores an odd tree."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from .transfer_case import TransferCase

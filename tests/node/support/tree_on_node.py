@@ -1,7 +1,5 @@
 """The trees of tests/node/support/trees on a node."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tools.testbed.node import Node

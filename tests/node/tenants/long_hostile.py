@@ -1,8 +1,6 @@
 """Hostile images go through the life of a raw block volume, and the host stays as it is. The ids in
 brackets are rules of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import subprocess
 import tempfile
 import time

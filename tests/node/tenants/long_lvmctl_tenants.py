@@ -1,8 +1,6 @@
 """lvmctl on a host whose tenants write PVs into raw block volumes. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import struct
 import uuid
 from collections.abc import Iterator

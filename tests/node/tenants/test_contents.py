@@ -1,8 +1,6 @@
 """lvmd trusts neither the bytes in a volume nor a caller other than root, and never replaces data
 by emptiness."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shlex

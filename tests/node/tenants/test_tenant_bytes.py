@@ -1,8 +1,6 @@
 """Neither LVM nor udev acts on the bytes in a volume. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 
 import pytest

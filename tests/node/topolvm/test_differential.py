@@ -5,8 +5,6 @@ LVMD_DIFFERENTIAL_SEED repeats the random calls of an earlier run; LVMD_DIFFEREN
 number.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import unittest

@@ -5,8 +5,6 @@ Unlike a reset of the VM, this also loses the content of the disk's cache. The i
 rules of docs/internals/protocol.md.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import shlex

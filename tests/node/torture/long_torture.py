@@ -1,8 +1,6 @@
 """A short torture run, with a fixed seed. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 import unittest
 
 import pytest

@@ -1,7 +1,5 @@
 """From an empty disk to a pod's volume, with a published release."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 from pathlib import Path

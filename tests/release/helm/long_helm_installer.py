@@ -1,7 +1,5 @@
 """The chart's installer, on a node that has nothing but the images."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import tempfile

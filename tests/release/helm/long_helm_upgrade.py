@@ -1,7 +1,5 @@
 """The upgrade of a cluster from the previous release, by the commands of the manual."""
 
-from __future__ import annotations
-
 import json
 
 from tests.kubernetes.cluster.support.pod_case import THICK, THIN, PodCase

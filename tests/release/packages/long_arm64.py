@@ -1,7 +1,5 @@
 """The release on an arm64 host whose pages have 16 KiB."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The files of a release and of the repository's GitHub settings, without a VM."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Nodes get the release through Ansible, cloud-init, dnf and rpm."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

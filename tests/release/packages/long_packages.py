@@ -1,7 +1,5 @@
 """The packages of `./dev package`, on hosts that have nothing else of lvmd."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

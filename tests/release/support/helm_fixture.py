@@ -1,8 +1,6 @@
 """The test bed of `long_helm*.py`: a cluster that gets a published release by the commands of the
 documents."""
 
-from __future__ import annotations
-
 import shlex
 import tempfile
 from pathlib import Path

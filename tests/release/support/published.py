@@ -1,10 +1,7 @@
 """The directory of `./dev release`, with the previous version in it, on a web server."""
 
-from __future__ import annotations
-
 import functools
 import http.server
-import os
 import shutil
 import subprocess
 import tempfile
@@ -15,10 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from tools.dev import package_command, record
+from tools.dev import fresh_command, package_command, record
 from tools.package import repositories
 from tools.testbed import packages, process
-from tools.testbed.paths import CACHE, ROOT
+from tools.testbed.errors import DevError
+from tools.testbed.paths import CACHE
 from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
 from tools.testbed.vm.entry import digest, entry
@@ -30,6 +28,11 @@ URL = "http://127.0.0.1/lvmd"
 TIMEOUT = pytest.mark.timeout(3 * 60 * 60)
 """The first case of a run builds three sets of packages."""
 _CACHE = CACHE / "release"
+_RELEASE_PREVIOUS = f"""
+./dev setup --group release
+gpg --batch --passphrase= --quick-generate-key test rsa3072 sign never
+./dev release --url {URL} --key test --output /root/site --architecture=amd64
+"""
 _PROXY = r"""
 set -e
 mkdir -p /etc/apt/sources.list.d
@@ -97,22 +100,14 @@ def _release(place: Path) -> None:
     shutil.copytree(entry(_CACHE, "previous", _PREVIOUS_COMMIT, _build_previous) / "lvmd", site)
     with keyring("test"):
         repositories.checksums(site, "test")
-        _run_release(ROOT, VERSION, site)
+        process.logged(f"making the release {VERSION}",
+                       ["./dev", "release", "--url", URL, "--key", "test", "--output", site],
+                       Progress(), log_name=f"release-{VERSION}")
 
 
 def _build_previous(place: Path) -> None:
-    source = place / "work"
-    package_command.git("clone", "--quiet", "--shared", "--no-checkout", ".", str(source))
-    package_command.git("-C", str(source), "checkout", "--quiet", _PREVIOUS_COMMIT)
-    (source / ".cache").mkdir()
-    (CACHE / "go").mkdir(exist_ok=True)
-    os.symlink(CACHE / "go", source / ".cache/go")
-    with keyring("test"):
-        _run_release(source, PREVIOUS, place / "lvmd", "--architecture=amd64")
-    shutil.rmtree(source)
-
-
-def _run_release(source: Path, version: str, site: Path, *options: str) -> None:
-    process.logged(f"making the release {version}",
-                   ["env", "--chdir", source, "./dev", "release", "--url", URL, "--key", "test",
-                    "--output", site, *options], Progress(), log_name=f"release-{version}")
+    """That version needs a Debian without a newer compiler."""
+    with fresh_command.new_root(Progress(), "bookworm") as root:
+        if fresh_command.run_inside(root, _PREVIOUS_COMMIT, ["sh", "-ec", _RELEASE_PREVIOUS]) != 0:
+            raise DevError(f"the release {PREVIOUS} could not be made")
+        shutil.copytree(root / "root/site", place / "lvmd")

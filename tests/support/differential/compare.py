@@ -1,8 +1,6 @@
 """Finds the differences between two responses, and between LVM's state of both sides. Pure
 functions."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

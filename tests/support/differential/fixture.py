@@ -1,7 +1,5 @@
 """Both daemons in one VM, on equal volume groups, and a client that calls both."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import dataclass

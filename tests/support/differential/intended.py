@@ -1,7 +1,5 @@
 """The list of intended differences from TopoLVM's lvmd: intended.toml."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Sequence

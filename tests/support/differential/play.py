@@ -1,7 +1,5 @@
 """Executes steps, and compares the differences with the list of intended differences."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Checks of a daemon that need no call: its socket, and the starts that it refuses."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 _START = """

@@ -1,7 +1,5 @@
 """Random calls with few names and classes, so that they often use the same volumes."""
 
-from __future__ import annotations
-
 import random
 
 from .steps import EXTENT, MIB, Step, create, free, remove, resize, snapshot, volumes

@@ -4,8 +4,6 @@ Steps use the volume groups `vg_a` and `vg_b`. Each daemon has its own pair, equ
 names (`vg_peer_a`, `vg_ours_a`…). In responses, the names are replaced by the short ones.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Any

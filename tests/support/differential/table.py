@@ -1,7 +1,5 @@
 """The fixed calls, one after another: each code, each rounding and each repetition."""
 
-from __future__ import annotations
-
 from .steps import EXTENT, MIB, Step, create, free, remove, resize, snapshot, volumes
 
 _GIB = 1 << 30

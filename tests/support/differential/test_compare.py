@@ -1,8 +1,6 @@
 """The comparison, on small responses: it must find differences, and ignore values that cannot be
 equal."""
 
-from __future__ import annotations
-
 import json
 import unittest
 

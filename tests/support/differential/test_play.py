@@ -1,7 +1,5 @@
 """How a step is judged, and how both sides become equal again."""
 
-from __future__ import annotations
-
 import unittest
 
 from tools.testbed.node import Answer

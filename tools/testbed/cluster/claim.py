@@ -1,7 +1,5 @@
 """A claim with its PersistentVolume and its LogicalVolume."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from typing import Any

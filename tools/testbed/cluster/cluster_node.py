@@ -1,7 +1,5 @@
 """A node of the cluster: a VM with lvmd, containerd, kubelet and lvmd-reconciler."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import time

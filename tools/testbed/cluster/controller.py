@@ -1,7 +1,5 @@
 """csi-controller of this build and the sidecars of a CSI driver."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """csi-controller's manifests and its service account, in the API only."""
 
-from __future__ import annotations
-
 import base64
 import json
 import time

@@ -1,7 +1,5 @@
 """A pod of the DaemonSet in the API only. It runs nothing."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

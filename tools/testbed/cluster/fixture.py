@@ -1,8 +1,6 @@
 """A cluster with lvmd's driver. The control plane and csi-controller run on the host. lvmd, its
 reconciler and kubelet run on a node in the VM."""
 
-from __future__ import annotations
-
 import functools
 import shutil
 from collections.abc import Mapping, Sequence

@@ -1,11 +1,9 @@
 """A fixture is the VMs and servers that all cases of a run share. These functions serve every fixture."""
 
-from __future__ import annotations
-
 import atexit
 import sys
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from tools.testbed import paths
 from tools.testbed.process import end_normally_on_sigterm
@@ -22,10 +20,7 @@ class Fixture(Protocol):
         """Ends everything."""
 
 
-_AnyFixture = TypeVar("_AnyFixture", bound=Fixture)
-
-
-def kept(make: Callable[[], _AnyFixture]) -> _AnyFixture:
+def kept[AnyFixture: Fixture](make: Callable[[], AnyFixture]) -> AnyFixture:
     """Creates a fixture, and closes it when the process exits.
 
     Call it on the main thread: a VM ends with the thread that started it.

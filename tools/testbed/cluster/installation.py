@@ -1,8 +1,6 @@
 """What an administrator applies to the cluster: lvmd's manifests, the definitions of snapshots, and
 classes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

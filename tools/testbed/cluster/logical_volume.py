@@ -1,7 +1,5 @@
 """A LogicalVolume object in the Kubernetes API."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """VolumeMove objects, and a cluster of two nodes that can move claims."""
 
-from __future__ import annotations
-
 import json
 import re
 import tempfile

@@ -1,7 +1,5 @@
 """Manifests of claims, snapshots and pods."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

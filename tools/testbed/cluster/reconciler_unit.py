@@ -1,7 +1,5 @@
 """lvmd-reconciler as an unprivileged service in the VM."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tools.testbed.vm import Machine

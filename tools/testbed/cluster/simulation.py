@@ -1,8 +1,6 @@
 """Simulated nodes for a real control plane: Node and CSINode objects without a kubelet, and one
 stand-in for all their reconcilers. The scheduler assigns pods to them, but no pod runs."""
 
-from __future__ import annotations
-
 import re
 import threading
 from collections.abc import Iterable, Mapping

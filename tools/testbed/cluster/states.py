@@ -1,7 +1,5 @@
 """The CSI states through which each LogicalVolume has gone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import TracebackType
 

@@ -1,7 +1,5 @@
 """A cluster whose driver can be swapped between TopoLVM and lvmd. It starts with TopoLVM."""
 
-from __future__ import annotations
-
 import functools
 import re
 import tempfile

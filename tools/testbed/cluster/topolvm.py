@@ -5,8 +5,6 @@ hypertopolvm is the program of TopoLVM's image, which has all its parts. The reg
 tools/testbed/go/driver-registrar, which replaces node-driver-registrar.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

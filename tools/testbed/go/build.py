@@ -6,8 +6,6 @@ program there. So `build` never returns an outdated or incomplete program. If tw
 the same time, one waits for the other.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import json
@@ -168,7 +166,7 @@ def _install_go(cache: Path, progress: Progress) -> Path:
             progress("installing Go into the cache directory: PATH has none that is new enough")
             if venv.exists():
                 shutil.rmtree(venv)
-            _checked([sys.executable, "-m", "venv", venv], "making a venv (is python3-venv there?)")
+            _checked([sys.executable, "-m", "venv", venv], "making a venv")
             _checked([venv / "bin/python", "-m", "pip", "install", "--quiet", "--no-deps",
                       "--require-hashes", "--requirement", TOOLCHAIN], f"pip install {TOOLCHAIN}")
             (venv / "complete").touch()  # a venv cannot be created elsewhere and renamed

@@ -1,7 +1,5 @@
 """One HTTPS request to the API server, without the additional requests of kubectl."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import urllib.error

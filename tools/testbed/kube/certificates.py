@@ -1,7 +1,5 @@
 """The keys and certificates of one control plane, made by openssl for that control plane alone."""
 
-from __future__ import annotations
-
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A client of the API server for thousands of requests, which keeps its connections open."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl
@@ -9,7 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote, urlsplit
 
 from .api_call import Answer
@@ -17,7 +15,6 @@ from .control_plane import ControlPlane
 from .errors import KubeError
 
 Object = dict[str, Any]
-_Item = TypeVar("_Item")
 _SECONDS = 300.0
 # After 90 s the API server closes an idle connection, possibly while a request is being sent.
 _IDLE_SECONDS = 30.0
@@ -88,7 +85,7 @@ class Client:
         return connection.getresponse()
 
 
-def in_parallel(function: Callable[[_Item], object], items: Iterable[_Item]) -> None:
+def in_parallel[Item](function: Callable[[Item], object], items: Iterable[Item]) -> None:
     """Calls `function` for each item, THREADS at a time. Raises the first exception."""
     with ThreadPoolExecutor(THREADS) as pool:
         list(pool.map(function, items))

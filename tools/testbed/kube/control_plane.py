@@ -1,7 +1,5 @@
 """Starts and stops the servers of a control plane for a test."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import time

@@ -1,7 +1,5 @@
 """The credentials of a control plane: tokens, and kubeconfigs."""
 
-from __future__ import annotations
-
 import base64
 import json
 import secrets

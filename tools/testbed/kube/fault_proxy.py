@@ -1,7 +1,5 @@
 """An HTTPS proxy in front of the API server that injects faults."""
 
-from __future__ import annotations
-
 import http
 import http.client
 import http.server

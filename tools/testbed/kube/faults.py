@@ -1,7 +1,5 @@
 """The faults between a client and the API server, and a policy that selects them at random."""
 
-from __future__ import annotations
-
 import enum
 import random
 import threading

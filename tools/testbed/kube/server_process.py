@@ -1,7 +1,5 @@
 """One server program: its process, its log file, and its end."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Mapping

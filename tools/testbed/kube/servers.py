@@ -1,7 +1,5 @@
 """The command lines of the control plane's servers, and their ports."""
 
-from __future__ import annotations
-
 import json
 import socket
 from collections.abc import Sequence

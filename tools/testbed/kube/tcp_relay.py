@@ -1,7 +1,5 @@
 """A TCP relay on the host's loopback, like a load balancer: it does not parse the data."""
 
-from __future__ import annotations
-
 import select
 import socket
 import threading

@@ -1,7 +1,5 @@
 """The fault proxy, in front of a server that the case controls."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import http.client

@@ -1,7 +1,5 @@
 """The relay forwards everything until it is silenced, and then only new connections."""
 
-from __future__ import annotations
-
 import socket
 import unittest
 from urllib.parse import urlsplit

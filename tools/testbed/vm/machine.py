@@ -56,7 +56,7 @@ class Machine:
         self._qemu: qemu.Qemu | None = None
         self._agent: Agent | None = None
 
-    def __enter__(self) -> "Machine":
+    def __enter__(self) -> Machine:
         try:
             self._start()
         except BaseException:

@@ -1,11 +1,11 @@
-"""Both sides of the agent, without a VM: the guest's side runs on a socket pair."""
+"""Both sides of the agent, without a VM: the guest's side runs on a socket pair, and with Debian's
+Python, as in the VM."""
 
 import os
 import pty
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -23,7 +23,7 @@ class AgentTest(unittest.TestCase):
         self.addCleanup(host.close)
         with guest:
             self.process = subprocess.Popen(
-                [sys.executable, "-c", GUEST_SIDE, str(guest.fileno())],
+                ["/usr/bin/python3", "-c", GUEST_SIDE, str(guest.fileno())],
                 pass_fds=(guest.fileno(),),
                 cwd=Path(__file__).parent / "guest",
             )

@@ -1,8 +1,6 @@
 """Online snapshots in other sequences than in test_backups.py. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 from tests.kubernetes.api.support.case import MIB, status
 from tests.kubernetes.api.support.online_case import SnapshotCase, snapshot_of
 

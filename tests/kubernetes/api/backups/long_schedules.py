@@ -2,8 +2,6 @@
 server without controllers: the cases write each status. The ids in brackets are rules of
 docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import json
 import math
 import subprocess

@@ -1,7 +1,5 @@
 """A VolumeSnapshotClass that names a storage outside the namespace of the reconcilers' role."""
 
-from __future__ import annotations
-
 import json
 
 from tests.kubernetes.api.support.online_case import SnapshotCase

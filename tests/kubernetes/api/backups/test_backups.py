@@ -1,8 +1,6 @@
 """A snapshot that is stored in a repository, and a volume restored from it. The ids in brackets are
 rules of docs/internals/reconciler.md; more cases are in long_backups.py."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kubernetes.api.support.case import MIB, condition, status

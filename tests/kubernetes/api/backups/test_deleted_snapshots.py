@@ -1,8 +1,6 @@
 """A stored snapshot that is deleted while volumes need it. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kubernetes.api.support.online_case import SnapshotCase, snapshot_of

@@ -1,8 +1,6 @@
 """Objects with a status.snapshot on which lvmd-reconciler must not act. The ids in brackets are
 rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

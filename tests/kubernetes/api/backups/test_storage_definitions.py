@@ -1,8 +1,6 @@
 """The component for online snapshots: the objects that the reconciler may read, and the storages
 that the API server refuses. The ids in brackets are rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 import tempfile
 import time

@@ -2,8 +2,6 @@
 lvmd's checks and restic in the VM. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The step of `./dev image --push`, with a real registry."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """Releases of the chart in a real API server without nodes, also beside TopoLVM's own chart."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """What the chart renders from its values, without a cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """protos/csi.proto has the messages of the CSI specification: those of version 1.12, which the
-sidecars are built with, and those of version 1.13 for health."""
-
-from __future__ import annotations
+sidecars are built with, and those for health, which came with 1.13, as version 1.14 has them."""
 
 import unittest
 
@@ -17,7 +15,7 @@ class CsiMessages(unittest.TestCase):
     def test_every_message_is_that_of_the_specification(self) -> None:
         ours = csi_messages.read(ROOT / "protos/csi.proto")
         sidecars = specification("kubernetes", "1.12")
-        health = specification("csi-sanity", "1.13")
+        health = specification("csi-sanity", "1.14")
         self.assertLessEqual(set(_SERVICES), set(ours))
         for name, parts in ours.items():
             with self.subTest(name):

@@ -1,8 +1,6 @@
 """csi-controller's requests to a real API server, with the rights of its service account: the
 contract of tests/support/object_store. The ids in brackets are rules of docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import tempfile

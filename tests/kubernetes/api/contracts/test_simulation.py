@@ -1,8 +1,6 @@
 """The stand-in for the API server in tests/local/simulation, compared with a real one. The ids in brackets
 are rules of docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

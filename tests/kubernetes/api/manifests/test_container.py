@@ -2,8 +2,6 @@
 with a separate name in the VM, beside the reconciler of the other cases. The ids in brackets are
 rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.kubernetes.api.support.case import MIB, Case, status

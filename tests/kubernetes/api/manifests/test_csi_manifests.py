@@ -1,8 +1,6 @@
 """The manifests of csi-controller in the API server: pods, CSIDriver, also with attaching, classes,
 and the driver's other name. The ids in brackets are rules of docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

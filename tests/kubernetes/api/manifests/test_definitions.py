@@ -2,8 +2,6 @@
 accept changes of objects from before them. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,8 +1,6 @@
 """The manual's commands for Kubernetes run unchanged, on the cluster and node of these cases. The
 ids in brackets are rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from typing import Any

@@ -1,8 +1,6 @@
 """The content of the images, and that they are reproducible. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import io
 import json
 import os
@@ -58,11 +56,11 @@ class ReconcilerImage(unittest.TestCase):
             self.assertEqual(entry.mode & 0o7022, 0, f"{entry.name}: setuid, or writable by others")
             self.assertTrue(entry.isreg() or entry.isdir(), entry.name)
 
-    def test_the_image_has_at_most_40_mb(self) -> None:
+    def test_the_image_has_at_most_45_mb(self) -> None:
         """[R-IMG-2]"""
         size = sum(entry.size for entry in self.layer())
         self.assertEqual(size, self.image.size)
-        self.assertLessEqual(size, 40_000_000)
+        self.assertLessEqual(size, 45_000_000)
 
     @pytest.mark.long
     def test_the_build_is_reproducible(self) -> None:
@@ -91,6 +89,7 @@ class ReconcilerImage(unittest.TestCase):
         self.assertEqual(names[f"./usr/bin/{self.program}"], self.program)
         self.assertEqual({name for path, name in names.items() if "/libgrpc++.so" in path},
                          {"libgrpc++1.51"})
+        self.assertEqual({name for path, name in names.items() if "/libstdc++.so" in path}, {"gcc"})
         for package in packages.values():
             self.assertTrue(package["versionInfo"], package["name"])
         self.assertIn(self.image.digest.removeprefix("sha256:"),

@@ -1,8 +1,6 @@
 """The DaemonSet's pod in the API server's admission. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

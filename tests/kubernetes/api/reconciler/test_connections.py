@@ -1,8 +1,6 @@
 """Connections to the API server that fail silently, end, or have another certificate. The ids in
 brackets are rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import tempfile
 import time
 from pathlib import Path

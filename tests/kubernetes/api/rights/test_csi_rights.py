@@ -1,8 +1,6 @@
 """What csi-controller's service account may do, by its rights and by the admission policy. The ids
 in brackets are rules of docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tempfile

@@ -2,8 +2,6 @@
 policy refuses that (test_reconciler_rights.py), so the cases write as the administrator. The ids in brackets
 are rules of docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tempfile

@@ -2,8 +2,6 @@
 The cases use the token of its pod. The ids in brackets are rules of
 docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.kubernetes.api.support.cluster import ClusterCase

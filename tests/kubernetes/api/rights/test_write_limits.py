@@ -1,8 +1,6 @@
 """How much the token of a node may write into objects that csi-controller and other nodes read.
 The ids in brackets are rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.kubernetes.api.support.cluster import ClusterCase

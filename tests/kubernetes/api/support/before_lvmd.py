@@ -1,8 +1,6 @@
 """A cluster in the state after TopoLVM: its definitions, objects that lvmd's definitions refuse, and
 its workloads."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

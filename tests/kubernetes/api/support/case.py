@@ -1,7 +1,5 @@
 """The base class of the cases: objects named after the case."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Random desired states of many LogicalVolume objects, and their actual states in the API."""
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Iterable

@@ -1,8 +1,6 @@
 """For cases about the manifests alone: a cluster with lvmd's manifests applied over TopoLVM's,
 without a node that acts on them."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import json

@@ -1,7 +1,5 @@
 """Runs the container of the pod with podman in the VM, with the settings of the pod's spec."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

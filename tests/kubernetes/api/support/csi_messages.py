@@ -1,7 +1,5 @@
 """The messages and calls of a .proto file, from protoc's descriptors."""
 
-from __future__ import annotations
-
 import subprocess
 import tempfile
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A case that injects all faults while desired states change, and checks the result."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

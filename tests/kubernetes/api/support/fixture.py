@@ -1,7 +1,5 @@
 """The test bed of the cases: a node in the VM and a Kubernetes API on the host."""
 
-from __future__ import annotations
-
 import functools
 import json
 import shutil

@@ -1,8 +1,6 @@
 """The base class of the cases of online snapshots: a reconciler with --online-snapshots, lvmd's
 transfers and restic in the VM."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.kubernetes.support.online_snapshots import OnlineSnapshots

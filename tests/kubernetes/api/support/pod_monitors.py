@@ -1,7 +1,5 @@
 """The kind PodMonitor of the Prometheus Operator."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A second volume group on a loop device, and lvmd.yaml with classes of it."""
 
-from __future__ import annotations
-
 from tools.testbed.vm import Machine
 
 from .fixture import VOLUME_GROUP

@@ -1,8 +1,6 @@
 """Device classes that lvmd.yaml moves to another volume group, and objects with the name of another
 group. The ids in brackets are rules of docs/internals/reconciler.md."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

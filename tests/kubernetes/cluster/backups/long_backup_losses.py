@@ -1,8 +1,6 @@
 """Scheduled backups outlive mistakes, with the real snapshot controller, sidecars and stores. The ids
 in brackets are rules of docs/internals/csi.md, protocol.md (P-) and reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,8 +1,6 @@
 """A namespace returns from its scheduled backups, also after the loss of etcd. The ids in brackets
 are rules of docs/internals/csi.md and protocol.md (P-)."""
 
-from __future__ import annotations
-
 import json
 
 from tests.kubernetes.cluster.support.backup_store_case import BackupStoreCase

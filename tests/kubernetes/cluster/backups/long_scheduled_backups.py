@@ -1,8 +1,6 @@
 """The chart's CronJob backs up a database. The ids in brackets are rules of docs/internals/csi.md and
 docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import json
 import math
 import time

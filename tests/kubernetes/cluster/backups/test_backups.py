@@ -1,8 +1,6 @@
 """Scheduled backups of a thick claim. The ids in brackets are rules of docs/internals/csi.md and
 docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,8 +1,6 @@
 """With the overlay csi-attach, volumes are attached before they are mounted. The ids in brackets are
 rules of docs/internals/csi.md, and goals of docs/internals/goals.md (E-)."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import Any

@@ -1,8 +1,6 @@
 """Pods with encrypted and limited claims, and mkfs options. The ids in brackets are rules of
 docs/internals/csi.md, protocol.md (P-) and reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import json
 
 from tests.kubernetes.cluster.support.claim_case import MIB, ClaimCase

@@ -1,8 +1,6 @@
 """Raw block claims with hostile images, under kubelet. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from tests.kubernetes.cluster.support.claim_case import MIB, ClaimCase
 from tests.kubernetes.cluster.support.two_nodes_fixture import OneNodeFixture
 from tests.kubernetes.support.online_snapshots import CLASS as STORED

@@ -1,7 +1,5 @@
 """Many pods with a claim each. The ids in brackets are goals of docs/internals/goals.md."""
 
-from __future__ import annotations
-
 import json
 import time
 from typing import Any

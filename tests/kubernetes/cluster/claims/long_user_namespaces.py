@@ -1,8 +1,6 @@
 """A pod with a user namespace. It needs idmapped mounts of tmpfs, containerd 2 and a recent crun,
 which the usual node of the cases lacks."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from tests.kubernetes.cluster.support.claim_case import ClaimCase

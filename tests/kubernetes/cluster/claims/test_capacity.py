@@ -1,8 +1,6 @@
 """The scheduler knows the free space of a node, and a claim waits for it. The ids in brackets are
 rules of docs/internals/csi.md and docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kubernetes.cluster.support.claim_case import MIB, ClaimCase

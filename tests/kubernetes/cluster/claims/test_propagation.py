@@ -2,8 +2,6 @@
 restart of kubelet, and end with the pod. The ids in brackets are goals of
 docs/internals/goals.md."""
 
-from __future__ import annotations
-
 import hashlib
 
 import pytest

@@ -2,8 +2,6 @@
 ids in brackets are rules of docs/internals/csi.md, docs/internals/protocol.md (P-) and
 docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import json
 
 from tests.kubernetes.cluster.support.claim_case import ClaimCase

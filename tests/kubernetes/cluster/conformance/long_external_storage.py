@@ -1,8 +1,6 @@
 """All of Kubernetes' tests of external storage that apply to lvmd on one node. README.md tells which
 do not, and why."""
 
-from __future__ import annotations
-
 import re
 import unittest
 from collections import Counter

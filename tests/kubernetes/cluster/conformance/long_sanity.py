@@ -1,8 +1,6 @@
 """The conformance tests of csi-test, in the VM, against lvmd's Node service and a csi-controller
 there. They check the rules of docs/internals/csi.md and section 17 of docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from tests.kubernetes.cluster.support.sanity import BLOCK, ENCRYPTED, THICK, THIN
 from tests.kubernetes.cluster.support.sanity_case import SanityCase
 

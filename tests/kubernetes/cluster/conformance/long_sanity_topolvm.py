@@ -2,8 +2,6 @@
 TopoLVM's own lvmd. README.md tells which of them TopoLVM's driver fails or leaves out, and why.
 The id in brackets is a goal of docs/internals/goals.md."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import tempfile

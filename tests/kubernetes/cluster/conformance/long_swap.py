@@ -2,8 +2,6 @@
 write. The ids in brackets are rules of docs/internals/protocol.md, docs/internals/csi.md (C-) and
 docs/internals/reconciler.md (R-), and goals of docs/internals/goals.md (E-)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from tests.kubernetes.cluster.support.claim_case import MIB, ClaimCase

@@ -1,8 +1,6 @@
 """The driver in its pods, under TopoLVM's former name. The ids in brackets are rules of
 docs/internals/csi.md."""
 
-from __future__ import annotations
-
 from tests.kubernetes.cluster.support.pod_case import PodCase
 from tools.testbed.cluster.fixture import VOLUME_GROUP, lvmd_yaml
 from tools.testbed.cluster.installation import DRIVER

@@ -2,8 +2,6 @@
 pods of their manifests. The ids in brackets are rules of docs/internals/csi.md and
 docs/internals/reconciler.md (R-), and goals of docs/internals/goals.md (E-)."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

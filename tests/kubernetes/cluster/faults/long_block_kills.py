@@ -1,8 +1,6 @@
 """As test_kills.py, for a raw block volume. The ids in brackets are rules of
 docs/internals/protocol.md."""
 
-from __future__ import annotations
-
 from tests.kubernetes.cluster.support.kill_case import KillCase
 from tools.testbed.cluster import objects
 from tools.testbed.cluster.fixture import VOLUME_GROUP

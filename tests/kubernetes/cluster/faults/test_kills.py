@@ -3,8 +3,6 @@ next attempt of kubelet, of a sidecar or of lvmd-reconciler completes it. Raw bl
 long_block_kills.py. The ids in brackets are rules of docs/internals/protocol.md (P-) and
 docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kubernetes.cluster.support.kill_case import KillCase

@@ -1,8 +1,6 @@
 """The parts of the node and of the driver restart below a pod that writes. The restart of kubelet
 is in test_propagation.py."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.kubernetes.cluster.support.claim_case import ClaimCase

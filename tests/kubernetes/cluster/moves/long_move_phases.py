@@ -2,8 +2,6 @@
 advise. tests/local/simulation has the orders of events. The ids in brackets are rules of
 docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

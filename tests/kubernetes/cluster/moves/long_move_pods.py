@@ -1,8 +1,6 @@
 """A move through the pods of the Helm chart, on two nodes. The ids in brackets are rules of
 docs/internals/csi.md, docs/internals/protocol.md (P-) and docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

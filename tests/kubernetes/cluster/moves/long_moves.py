@@ -1,8 +1,6 @@
 """Claims move between two nodes. The ids in brackets are rules of docs/internals/csi.md,
 docs/internals/protocol.md (P-) and docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """A node is emptied and deleted. The ids in brackets are rules of docs/internals/csi.md."""
 
-from __future__ import annotations
-
 from tests.kubernetes.cluster.support.moves_case import MovesCase
 from tests.kubernetes.support.online_snapshots import CLASS as STORED
 from tools.testbed.cluster import objects

@@ -1,8 +1,6 @@
 """A VolumeMove between the classes of one node. The ids in brackets are rules of
 docs/internals/csi.md and docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 from tests.kubernetes.cluster.support.recovery_case import RecoveryCase
 from tools.testbed.cluster.fixture import VOLUME_GROUP
 from tools.testbed.cluster.installation import AT_ONCE

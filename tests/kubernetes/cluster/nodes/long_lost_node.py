@@ -2,8 +2,6 @@
 docs/internals/csi.md, docs/internals/protocol.md (P-) and docs/internals/reconciler.md (R-), and
 goals of docs/internals/goals.md (E-)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.kubernetes.cluster.support.claim_case import SIZE

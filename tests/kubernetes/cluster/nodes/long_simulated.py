@@ -1,8 +1,6 @@
 """Several nodes with the real scheduler, sidecars and csi-controller. The nodes are simulated, so
 these cases need no VM. The ids in brackets are rules of docs/internals/csi.md."""
 
-from __future__ import annotations
-
 import time
 
 from tests.kubernetes.cluster.support.simulated_case import SETS, SNAPSHOTS, SimulatedCase

@@ -1,8 +1,6 @@
 """etcd goes back or is lost, and a node is renamed. The ids in brackets are rules of
 docs/internals/csi.md and docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

@@ -1,7 +1,5 @@
 """The claims of a deleted namespace return, as docs/guides/undelete.md describes."""
 
-from __future__ import annotations
-
 import json
 
 from tests.kubernetes.cluster.support.recovery_case import RecoveryCase

@@ -1,8 +1,6 @@
 """Volumes and backups outlive their objects. The ids in brackets are rules of docs/internals/csi.md,
 docs/internals/protocol.md (P-) and docs/internals/reconciler.md (R-)."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from collections.abc import Callable

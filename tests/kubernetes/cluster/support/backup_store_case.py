@@ -1,7 +1,5 @@
 """The base class of the cases about scheduled backups and their store."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

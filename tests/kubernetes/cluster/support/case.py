@@ -1,7 +1,5 @@
 """The base class of the cases: a volume and a pod named after the case."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

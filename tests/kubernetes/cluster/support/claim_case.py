@@ -1,7 +1,5 @@
 """The base class of the cases about claims that lvmd and csi-controller provide with volumes."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping

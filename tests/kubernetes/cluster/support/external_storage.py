@@ -1,7 +1,5 @@
 """Runs Kubernetes' tests of external storage against the driver on the fixture."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import dataclasses

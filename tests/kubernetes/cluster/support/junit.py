@@ -1,7 +1,5 @@
 """The report that tests with Ginkgo write."""
 
-from __future__ import annotations
-
 import xml.etree.ElementTree as ElementTree
 from dataclasses import dataclass
 

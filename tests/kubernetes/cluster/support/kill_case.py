@@ -1,7 +1,5 @@
 """The base class of the cases that kill a process of lvmd in the middle of a call."""
 
-from __future__ import annotations
-
 import shlex
 
 from .claim_case import ClaimCase

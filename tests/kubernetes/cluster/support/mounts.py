@@ -1,7 +1,5 @@
 """The mounts of one volume, from the text of mountinfo files."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,8 +1,6 @@
 """The base class of the cases about a VolumeMove on simulated nodes, with two replicas of
 csi-controller. The cases write what the nodes would report."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import contextmanager

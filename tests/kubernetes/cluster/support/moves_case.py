@@ -1,7 +1,5 @@
 """The base class of the cases about moves between two nodes."""
 
-from __future__ import annotations
-
 import functools
 import tempfile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The base class of cases about the driver in the pods of its manifests."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

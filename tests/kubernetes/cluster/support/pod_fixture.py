@@ -1,8 +1,6 @@
 """The test bed of `long_pods.py`: the driver runs in the pods of its manifests, on a node whose pods
 have a network."""
 
-from __future__ import annotations
-
 import functools
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """The images of the driver's pods, under the names that the manifests have."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The network of the nodes' pods, and the Service `kubernetes` in it."""
 
-from __future__ import annotations
-
 import json
 
 from tools.testbed.cluster.cluster_node import ClusterNode

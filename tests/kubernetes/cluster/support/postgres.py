@@ -1,7 +1,5 @@
 """Runs the node's copy of PostgreSQL in a pod of busybox."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tools.testbed.cluster.objects import PATH

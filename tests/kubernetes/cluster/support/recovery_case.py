@@ -1,7 +1,5 @@
 """The base class of the cases that follow docs/guides/recover-cluster.md."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Runs the conformance tests of csi-test on a node in the VM."""
 
-from __future__ import annotations
-
 import shlex
 import time
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A run of csi-sanity against lvmd's Node service and a csi-controller in the VM."""
 
-from __future__ import annotations
-
 import unittest
 
 from . import sanity

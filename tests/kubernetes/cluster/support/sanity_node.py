@@ -1,8 +1,6 @@
 """The node for the conformance tests: lvmd, lvmd-reconciler and csi-controller in the VM, without
 kubelet, and an API server."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

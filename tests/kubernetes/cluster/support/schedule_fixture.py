@@ -1,8 +1,6 @@
 """The test bed of `long_scheduled_backups.py`: two nodes that can run PostgreSQL and the chart's
 CronJob, and an S3 server."""
 
-from __future__ import annotations
-
 import functools
 import tempfile
 from pathlib import Path

@@ -1,8 +1,6 @@
 """The base class of the cases with the real scheduler, sidecars and csi-controller, and simulated
 nodes."""
 
-from __future__ import annotations
-
 import functools
 import shutil
 from collections.abc import Callable

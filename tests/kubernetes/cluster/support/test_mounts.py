@@ -1,7 +1,5 @@
 """Which mounts are those of a volume. These cases need no VM."""
 
-from __future__ import annotations
-
 import unittest
 
 from .mounts import Device, Mount, mounts_of

@@ -1,7 +1,5 @@
 """The base class of the cases about a cluster of two nodes."""
 
-from __future__ import annotations
-
 import os
 import signal
 

@@ -1,8 +1,6 @@
 """The test bed of the cases about two nodes: each in its own VM, with a store for online
 snapshots."""
 
-from __future__ import annotations
-
 import functools
 
 from tests.kubernetes.support.online_snapshots import SECRET, OnlineSnapshots

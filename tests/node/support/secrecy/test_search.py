@@ -1,7 +1,5 @@
 """The search finds every kind of leak, so a search without findings is reliable."""
 
-from __future__ import annotations
-
 import base64
 import tempfile
 import unittest

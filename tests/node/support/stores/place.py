@@ -1,7 +1,5 @@
 """The host of a store, and the start of its server as a unit there."""
 
-from __future__ import annotations
-
 import shlex
 from typing import Protocol
 

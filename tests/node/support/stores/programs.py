@@ -1,7 +1,5 @@
 """The servers' programs, in a directory that is shared with a node."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

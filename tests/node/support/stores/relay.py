@@ -1,7 +1,5 @@
 """A slow path to a store: uploads go through a relay with a limited number of bytes per second."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import TracebackType
 

@@ -1,7 +1,5 @@
 """restic's own REST server, with a user, with TLS and a certificate of a private CA."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import tempfile

@@ -1,7 +1,5 @@
 """An S3 server: versitygw, with a bucket in a directory. Without TLS."""
 
-from __future__ import annotations
-
 from .place import FOLDER
 from .store import Store
 

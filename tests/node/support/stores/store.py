@@ -1,7 +1,5 @@
 """The base class of the servers of repositories."""
 
-from __future__ import annotations
-
 import abc
 from types import TracebackType
 from typing import Self

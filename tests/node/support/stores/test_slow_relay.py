@@ -1,7 +1,5 @@
 """The relay in front of a store: all data arrives, but not faster than the limit."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import subprocess

@@ -1,7 +1,5 @@
 """The log of dm-log-writes is read in the kernel's format."""
 
-from __future__ import annotations
-
 import os
 import struct
 import tempfile

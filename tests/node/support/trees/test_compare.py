@@ -1,7 +1,5 @@
 """Two trees with any single difference are distinguished."""
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import subprocess

@@ -218,8 +218,9 @@ TEST_CASE("Failed does not depend on the order of failures", "[csi][lifecycle]")
           facts.failures = std::move(failures);
           return state_of(facts) == State::kFailed;
         };
-        const bool counts = fails_with({{.call = first}}) || fails_with({{.call = second}});
-        CHECK(fails_with({{.call = first}, {.call = second}}) == counts);
+        const bool first_counts = fails_with({{.call = first}});
+        const bool second_counts = fails_with({{.call = second}});
+        CHECK(fails_with({{.call = first}, {.call = second}}) == (first_counts || second_counts));
       }
 }
 
