@@ -21,7 +21,7 @@ constexpr std::array kModes{Mode::SINGLE_NODE_WRITER, Mode::SINGLE_NODE_READER_O
                             Mode::SINGLE_NODE_SINGLE_WRITER, Mode::SINGLE_NODE_MULTI_WRITER};
 
 Status check_mode(const csi_v1::VolumeCapability& capability) {
-  if (std::ranges::count(kModes, capability.access_mode().mode()) > 0) return {};
+  if (std::ranges::contains(kModes, capability.access_mode().mode())) return {};
   const std::string& name = Mode::Mode_Name(capability.access_mode().mode());
   return fail(Code::kInvalidArgument,
               "volume_capability.access_mode {} is not supported, because a volume can be used on "

@@ -126,7 +126,7 @@ Result<LogicalVolume> request_size(ObjectStore& store, LogicalVolume object, Qua
 Result<std::vector<LogicalVolume>> read_cached(ObjectStore& store, const std::string& handle) {
   std::vector<ObjectSummary> cached = store.cache().with_handle(handle);
   // No other object counts then, and a node could make any number of its objects name the handle.
-  if (std::ranges::count(cached, handle, &ObjectSummary::uid) > 0)
+  if (std::ranges::contains(cached, handle, &ObjectSummary::uid))
     std::erase_if(cached, [&](const ObjectSummary& one) { return one.uid != handle; });
   std::vector<LogicalVolume> found;
   for (const ObjectSummary& summary : cached) {

@@ -115,7 +115,7 @@ std::vector<ObjectSummary> ObjectFeed::with_handle(const std::string& handle) co
 
 bool ObjectFeed::owns_handle(const Entry& entry) const {
   if (entry.foreign_handle.empty()) return entry.is_created;
-  return std::ranges::count(holders(entry.foreign_handle), entry.foreign_handle, &Entry::uid) == 0;
+  return !std::ranges::contains(holders(entry.foreign_handle), entry.foreign_handle, &Entry::uid);
 }
 
 std::vector<ObjectSummary> ObjectFeed::select(const Selection& selection, const std::string& after,

@@ -46,7 +46,7 @@ Result<OwnParameters> read(const ParameterMap& parameters, std::span<const std::
   for (const auto& [key, value] : parameters) {
     const auto own = own_part(key);
     if (!own) continue;
-    if (std::ranges::count(keys, *own) == 0)
+    if (!std::ranges::contains(keys, *own))
       return fail(Code::kInvalidArgument, "parameter {} is unknown: correct or remove it", key)
           .about("parameters", key);
     const auto [other, is_new] = found.emplace(*own, value);
@@ -126,7 +126,7 @@ std::int64_t VolumeParameters::overhead() const {
 
 Result<IoLimits> modified(IoLimits limits, const ParameterMap& mutable_parameters) {
   for (const auto& [key, value] : mutable_parameters)
-    if (std::ranges::count(kIoLimitKinds, own_part(key).value_or(""), &IoLimitKind::parameter) == 0)
+    if (!std::ranges::contains(kIoLimitKinds, own_part(key).value_or(""), &IoLimitKind::parameter))
       return fail(Code::kInvalidArgument,
                   "mutable parameter {} is unknown: use topolvm.io/read-bytes-per-second, "
                   "write-bytes-per-second, read-iops or write-iops",

@@ -47,7 +47,7 @@ std::optional<std::int64_t> capacity_of(const StorageNode& node, std::string_vie
 Status check_features(const StorageNode& node, Features features) {
   if (!node.problem.empty()) return fail(Code::kFailedPrecondition, "{}", node.problem);
   for (const std::string_view name : features)
-    if (std::ranges::count(node.features, name) == 0)
+    if (!std::ranges::contains(node.features, name))
       return fail(
           Code::kFailedPrecondition,
           "node {} does not advertise the feature {}: upgrade lvmd and lvmd-reconciler there{}",
@@ -76,7 +76,7 @@ Result<std::optional<std::vector<std::string>>> permitted_nodes(
 }
 
 bool permits(const std::optional<std::vector<std::string>>& permitted, const std::string& node) {
-  return !permitted || std::ranges::count(*permitted, node) > 0;
+  return !permitted || std::ranges::contains(*permitted, node);
 }
 
 Result<std::string> choose_node(const std::optional<std::vector<std::string>>& permitted,

@@ -28,7 +28,7 @@ std::string repository_path(std::string_view base, const std::string& claim) {
   if (!base.starts_with("rest:")) return claim;
   constexpr std::array kReserved{"config", "data", "index", "keys", "locks", "snapshots"};
   const auto is_reserved = [&kReserved](const std::string& part) {
-    return std::ranges::count(kReserved, part) != 0;
+    return std::ranges::contains(kReserved, part);
   };
   // A URL without a path has three parts between its slashes: "rest:https:", "" and the host.
   constexpr std::size_t kPartsWithoutPath = 3;

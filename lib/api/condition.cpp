@@ -11,7 +11,7 @@
 namespace lvmd::inline api {
 
 bool is_owned_condition(std::string_view type) {
-  return std::ranges::count(kVolumeConditions, type) > 0 || type == kBackupReadyType ||
+  return std::ranges::contains(kVolumeConditions, type) || type == kBackupReadyType ||
          type == kRestoreReadyType || type == kSnapshotCleanedType ||
          type == kSnapshotDeletedType || type == kRevertedType;
 }

@@ -89,7 +89,7 @@ void add_repair_options(CLI::App& app, RepairOptions& repair) {
 
 CLI::Option* one_of(CLI::Option* option, const std::vector<std::string>& values) {
   const auto check = [values](const std::string& value) {
-    if (std::ranges::count(values, value) > 0) return std::string{};
+    if (std::ranges::contains(values, value)) return std::string{};
     return fmt::format("\"{}\" is not one of {}", value, fmt::join(values, ", "));
   };
   return option->check(check)->type_name(fmt::format("{}", fmt::join(values, "|")));

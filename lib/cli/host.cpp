@@ -77,7 +77,7 @@ std::string node_name_in(const std::vector<std::string>& arguments) {
     return node_name_or_host(name);
   const std::string name = flag_value(arguments, "node-name");
   if (flag_value(arguments, "with-node-id") == "true" ||
-      std::ranges::count(arguments, "--with-node-id") > 0)
+      std::ranges::contains(arguments, "--with-node-id"))
     return node_name_or_host(name) + "-" + first_line("/etc/rancher/node/id");
   return name.empty() ? name : node_name_or_host(name);
 }

@@ -90,7 +90,7 @@ v1::RoundOffer plan_offer(const v1::MoveState& source, const std::string& name,
                           const v1::RoundRequest& request) {
   const v1::Checkpoint& at = request.checkpoint();
   const auto has_snapshot = [&source](const std::string& snapshot) {
-    return source.pool_problem().empty() && std::ranges::count(source.snapshots(), snapshot) != 0;
+    return source.pool_problem().empty() && std::ranges::contains(source.snapshots(), snapshot);
   };
   const bool has_base = at.base().empty() || has_snapshot(at.base());
   const bool resumes =

@@ -155,7 +155,7 @@ Status repair(const Device& volume, bool /*may_discard*/) {
 Status enable_features(const Device& volume, std::span<const std::string> options) {
   RETURN_IF_ERROR(keep_journal(volume));
   // Without the feature `project`, the kernel refuses the mount option `prjquota`.
-  if (std::ranges::count(options, "prjquota") == 0) return {};
+  if (!std::ranges::contains(options, "prjquota")) return {};
   ASSIGN_OR_RETURN(const auto superblock, read_superblock(volume));
   if ((number_at(superblock, kReadOnlyCompatible) & kProject) != 0) return {};
   ASSIGN_OR_RETURN(const auto done, run_to_completion({"tune2fs", "-O", "project,quota", "-Q",

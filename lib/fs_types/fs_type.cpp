@@ -20,7 +20,7 @@ const FsType* find(std::string_view name) {
 
 std::string driver_of(std::string_view type) {
   for (const FsType* known : all())
-    if (std::ranges::count(known->aliases, type) > 0) return std::string{known->name};
+    if (std::ranges::contains(known->aliases, type)) return std::string{known->name};
   return std::string{type};
 }
 

@@ -197,7 +197,7 @@ Result<LogicalVolume> object_from_json(Group group, const json& object) {
   volume.status = status_from(member(object, "status"));
 
   volume.restore_from = annotation_of(volume, kRestoreFromAnnotation);
-  volume.has_finalizer = std::ranges::count(volume.finalizers, finalizer_of(group)) > 0;
+  volume.has_finalizer = std::ranges::contains(volume.finalizers, finalizer_of(group));
   const auto fixed_class = volume.annotations.find(std::string{kDeviceClassAnnotation});
   const bool has_class = fixed_class != volume.annotations.end();
   if (has_class) apply_class(volume, fixed_class->second);

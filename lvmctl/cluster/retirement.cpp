@@ -113,7 +113,7 @@ class RetirementPlanner {
       claims_[claim] = &volume;
     } else if (const std::string running = text_at(*move->second, "/metadata/name");
                text_at(*move->second, "/spec/targetNode") != options_.node &&
-               std::ranges::count(plan_.running, running) == 0) {
+               !std::ranges::contains(plan_.running, running)) {
       plan_.running.push_back(running);
     }
   }
@@ -234,7 +234,7 @@ class RetirementPlanner {
       if (name == options_.node) continue;
       const bool has_lvmd =
           at(node, "/metadata/labels").contains(fmt::format("topology.{}/node", cluster_.driver));
-      const bool is_permitted = permitted.empty() || std::ranges::count(permitted, name) != 0;
+      const bool is_permitted = permitted.empty() || std::ranges::contains(permitted, name);
       if (!has_lvmd || !is_permitted) continue;
       Json annotations = at(node, "/metadata/annotations");
       std::string why = why_unavailable(node);

@@ -396,7 +396,7 @@ Status doctor(const GlobalOptions& global, const std::string& bundle, const std:
     note(fmt::format("Wrote {}. It has no passwords, but the names of volumes, claims and hosts.",
                      bundle));
   }
-  if (std::ranges::count(report.findings(), Level::kError, &Finding::level) == 0) return {};
+  if (!std::ranges::contains(report.findings(), Level::kError, &Finding::level)) return {};
   return fail(Code::kFailedPrecondition, "");
 }
 

@@ -62,7 +62,7 @@ HostConfig config_of(const YAML::Node& document) {
       config.device_classes.emplace();
     auto& pools = config.volume_groups[text_of(device_class, "volume-group")];
     const std::string pool = text_of(member(device_class, "thin-pool"), "name");
-    if (text_of(device_class, "type") == "thin" && std::ranges::count(pools, pool) == 0)
+    if (text_of(device_class, "type") == "thin" && !std::ranges::contains(pools, pool))
       pools.push_back(pool);
   }
   return config;

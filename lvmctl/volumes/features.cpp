@@ -28,7 +28,7 @@ bool has_limit_options(const IoLimitOptions& io_limits) {
 Status check_features(const v1::NodeStatus& node, const VolumeAttributes& attributes,
                       const IoLimitOptions& io_limits) {
   for (const std::string_view name : features_of(attributes, has_limit_options(io_limits)))
-    if (std::ranges::count(node.features(), name) == 0)
+    if (!std::ranges::contains(node.features(), name))
       return fail(Code::kFailedPrecondition,
                   "the running lvmd {} does not have the feature {}: upgrade and restart it",
                   node.version(), name);

@@ -179,7 +179,7 @@ class Commands {
     if (pv == nullptr) return;
     for (const model::DeviceClass& each : state.classes)
       for (const std::string& option : each.lvcreate_options)
-        if (std::ranges::count(pv->paths, option) != 0)
+        if (std::ranges::contains(pv->paths, option))
           cli::note(
               fmt::format("warning: the class {} names {}: change that too", each.name, option));
   }

@@ -27,7 +27,7 @@ std::string Config::read_only_socket_path() const {
 std::vector<std::string> Config::volume_groups() const {
   std::vector<std::string> groups;
   for (const model::DeviceClass& device_class : catalog.device_classes)
-    if (std::ranges::find(groups, device_class.volume_group) == groups.end())
+    if (!std::ranges::contains(groups, device_class.volume_group))
       groups.push_back(device_class.volume_group);
   return groups;
 }

@@ -55,7 +55,7 @@ std::vector<model::MkfsOptionClass> read_mkfs_option_classes(YamlMapping& root) 
     if (named.options.empty())
       item.error("name",
                  fmt::format("\"{}\" has options for none of {}", named.name, fs_types::names()));
-    if (std::ranges::count(classes, named.name, &model::MkfsOptionClass::name) != 0)
+    if (std::ranges::contains(classes, named.name, &model::MkfsOptionClass::name))
       item.error("name", fmt::format("\"{}\" is the name of two mkfs option classes", named.name));
     item.report_unknown_keys();
     classes.push_back(std::move(named));

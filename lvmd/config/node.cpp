@@ -14,7 +14,7 @@ namespace lvmd::config {
 namespace {
 
 bool is_one_of(std::string_view text, std::initializer_list<std::string_view> values) {
-  return std::ranges::find(values, text) != values.end();
+  return std::ranges::contains(values, text);
 }
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }

@@ -85,7 +85,7 @@ const Rule* find_rule(std::span<const Rule> rules, std::string_view option) {
 bool is_inactive(std::string_view activation) { return activation.ends_with('n'); }
 
 bool is_any_of(std::string_view value, std::initializer_list<std::string_view> values) {
-  return std::ranges::find(values, value) != values.end();
+  return std::ranges::contains(values, value);
 }
 
 // Returns the reason if lvmd rejects this value of the option.

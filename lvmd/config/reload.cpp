@@ -34,7 +34,7 @@ void compare(std::string_view title, const std::vector<Class>& before,
       changes.push_back(fmt::format("{} changed", now.name));
   }
   for (const Class& old : before)
-    if (std::ranges::find(after, old.name, &Class::name) == after.end())
+    if (!std::ranges::contains(after, old.name, &Class::name))
       changes.push_back(fmt::format("{} removed", old.name));
   if (!changes.empty()) sections.push_back(fmt::format("{}: {}", title, fmt::join(changes, ", ")));
 }

@@ -56,7 +56,7 @@ bool is_of_one_node(VolumeCapability::AccessMode::Mode mode) {
                               VolumeCapability::AccessMode::SINGLE_NODE_READER_ONLY,
                               VolumeCapability::AccessMode::SINGLE_NODE_SINGLE_WRITER,
                               VolumeCapability::AccessMode::SINGLE_NODE_MULTI_WRITER};
-  return std::ranges::find(kModes, mode) != kModes.end();
+  return std::ranges::contains(kModes, mode);
 }
 
 Status check_capability(const VolumeCapability& capability, const filesystem::KubeletRoot& root) {

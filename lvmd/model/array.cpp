@@ -208,7 +208,7 @@ void apply_record(Array& array, std::span<const ArrayMember> recorded) {
   const bool has_current_member =
       former_states.contains(MemberState::kInSync) || has_only_new_copies;
   const bool had_member_in_sync =
-      std::ranges::count(recorded, MemberState::kInSync, &ArrayMember::state) != 0;
+      std::ranges::contains(recorded, MemberState::kInSync, &ArrayMember::state);
   array.is_outdated = had_member_in_sync && !has_current_member;
   for (ArrayMember member : recorded) {
     if (array.find(member.id) != nullptr) continue;

@@ -198,7 +198,7 @@ std::string describe_inactive(const VolumeGroup& group, const LogicalVolume& lv)
 }
 
 Condition condition_of_copies(const VolumeGroup& group, const LogicalVolume& lv) {
-  if (group.tags.empty() || std::ranges::count(group.tags, std::string{kMismatchTag} + lv.id) == 0)
+  if (group.tags.empty() || !std::ranges::contains(group.tags, std::string{kMismatchTag} + lv.id))
     return {};
   return degraded(kCopiesDiffer,
                   "the last scrub has found differences between the copies of a mirror: check the "
@@ -291,7 +291,7 @@ Condition condition_of(const VolumeGroup& group, const PhysicalVolume& pv) {
     return degraded("DiskFailed",
                     fmt::format("disk {} has had IO errors: {}", name, leg_remedy(group, name)));
   if (pv.array_finding.health > ArrayHealth::kNotice) return condition_of_finding(pv.array_finding);
-  if (std::ranges::count(pv.tags, kRemovalTag) != 0)
+  if (std::ranges::contains(pv.tags, kRemovalTag))
     return degraded(
         "DiskBeingRemoved",
         fmt::format("disk {0} is being emptied: unless that command still runs, continue with "

@@ -48,7 +48,7 @@ Result<std::vector<std::string>> distinct_tags(const std::vector<std::string>& t
   std::vector<std::string> distinct;
   for (const std::string& tag : tags) {
     RETURN_IF_ERROR(check_caller_tag("tags", tag));
-    if (std::ranges::find(distinct, tag) == distinct.end()) distinct.push_back(tag);
+    if (!std::ranges::contains(distinct, tag)) distinct.push_back(tag);
     if (distinct.size() > kMaxTags)
       return fail(Code::kInvalidArgument,
                   "tags has {} entries, at most {} fit into one LVM command", tags.size(), kMaxTags)
@@ -71,7 +71,7 @@ Status check_option_class(const ClassCatalog& catalog, const std::string& name) 
 Status check_attributes(const ClassCatalog& catalog, const VolumeAttributes& attributes) {
   const std::string& name = attributes.mkfs_option_class;
   if (name.empty() ||
-      std::ranges::count(catalog.mkfs_option_classes, name, &MkfsOptionClass::name) != 0)
+      std::ranges::contains(catalog.mkfs_option_classes, name, &MkfsOptionClass::name))
     return {};
   return fail(Code::kInvalidArgument,
               "mkfs_option_class \"{}\" is not one of lvmd.yaml's mkfs-option-classes", name)

@@ -85,8 +85,8 @@ Status check_mutable_tag(std::string_view tag) {
       tag.size() <= kPrivateTagPrefix.size() + key.size() + 1)
     return fail(Code::kInvalidArgument, "tag \"{}\" is not of the form {}KEY=VALUE", tag,
                 kPrivateTagPrefix);
-  if (std::ranges::count(kIdentity, key) != 0 ||
-      std::ranges::count(kAttributeKinds, key, &AttributeKind::tag_key) != 0)
+  if (std::ranges::contains(kIdentity, key) ||
+      std::ranges::contains(kAttributeKinds, key, &AttributeKind::tag_key))
     return fail(Code::kInvalidArgument,
                 "tag \"{}\" records how the volume was created and cannot change", tag);
   return check_lvm_tag("tag", tag);

@@ -33,8 +33,7 @@ CallRecord::CallRecord(std::string_view method, std::optional<PeerCredentials> p
 Error CallRecord::with_context(Error error) const {
   const auto add = [&error](std::string_view key, const std::string& value) {
     const bool is_there =
-        std::ranges::find(error.metadata, key, &std::pair<std::string, std::string>::first) !=
-        error.metadata.end();
+        std::ranges::contains(error.metadata, key, &std::pair<std::string, std::string>::first);
     if (!value.empty() && !is_there) error.metadata.emplace_back(key, value);
   };
   add(key::kVg, volume_group_);

@@ -42,9 +42,7 @@ Result<PeerCredentials> peer_credentials(int socket) {
 }
 
 bool may_connect(const PeerCredentials& peer, std::span<const gid_t> allowed) {
-  const auto is_allowed = [allowed](gid_t group) {
-    return std::ranges::find(allowed, group) != allowed.end();
-  };
+  const auto is_allowed = [allowed](gid_t group) { return std::ranges::contains(allowed, group); };
   return peer.uid == 0 || is_allowed(peer.gid) || std::ranges::any_of(peer.groups, is_allowed);
 }
 

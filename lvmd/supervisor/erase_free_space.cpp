@@ -26,7 +26,7 @@ namespace {
 
 Status check_erases_removals(const std::string& config_path, const std::string& volume_group) {
   ASSIGN_OR_RETURN(const auto parsed, config::load_config(config_path));
-  if (std::ranges::count(parsed.config.volume_groups(), volume_group) == 0)
+  if (!std::ranges::contains(parsed.config.volume_groups(), volume_group))
     return fail(Code::kNotFound, "no device class in {} uses the volume group \"{}\"", config_path,
                 volume_group);
   return model::check_erase_is_zero(parsed.config.catalog, volume_group);

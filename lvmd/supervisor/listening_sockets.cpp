@@ -85,7 +85,7 @@ Status make_directories(const SocketSpec& spec) {
 void warn_of_unused(const std::map<std::string, UniqueFd>& passed,
                     std::span<const SocketSpec> specs) {
   for (const std::string& path : std::views::keys(passed))
-    if (std::ranges::find(specs, path, &SocketSpec::path) == specs.end())
+    if (!std::ranges::contains(specs, path, &SocketSpec::path))
       log::warning(
           fmt::format("systemd listens on {}, which lvmd.yaml does not use, so clients of that "
                       "socket get no response: run `lvmd check-config` to see what to change",

@@ -72,9 +72,8 @@ std::optional<std::vector<std::string>> paths_of_socket_unit(const std::string& 
 std::optional<std::string> compare_with_socket_unit(const std::string& unit,
                                                     const std::vector<std::string>& needed,
                                                     const std::vector<std::string>& paths) {
-  if (std::ranges::all_of(needed, [&paths](const std::string& path) {
-        return std::ranges::find(paths, path) != paths.end();
-      }))
+  if (std::ranges::all_of(
+          needed, [&paths](const std::string& path) { return std::ranges::contains(paths, path); }))
     return std::nullopt;
   return fmt::format(
       "{0} listens on {1}. Write these lines to /etc/systemd/system/{0}.d/paths.conf, and run "

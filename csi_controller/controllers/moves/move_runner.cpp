@@ -47,7 +47,7 @@ void MoveRunner::schedule(Entry& entry, Clock::time_point time) {
 void MoveRunner::volume_changed(const std::string& name) {
   const std::lock_guard lock{mutex_};
   for (auto& [move, entry] : moves_)
-    if (std::ranges::count(entry.volumes, name) != 0) schedule(entry, Clock::now());
+    if (std::ranges::contains(entry.volumes, name)) schedule(entry, Clock::now());
 }
 
 std::map<std::string, MoveRunner::Summary> MoveRunner::summaries() const {

@@ -184,7 +184,7 @@ void describe_end(bool is_released, VolumeMoveStatus& status) {
 bool describe_move(std::span<const Ends> all, bool has_problem, bool is_released,
                    VolumeMoveStatus& status) {
   const auto has = [&status](MovePhase phase) {
-    return std::ranges::count(status.volumes, phase, &MovedVolume::phase) != 0;
+    return std::ranges::contains(status.volumes, phase, &MovedVolume::phase);
   };
   if (has(MovePhase::kCopying)) return describe_copy(all, has_problem, status);
   status.time_left.clear();
@@ -205,7 +205,7 @@ bool describe_move(std::span<const Ends> all, bool has_problem, bool is_released
 void admit(const VolumeMove& move, std::span<const Ends> all, MovePlan& plan) {
   VolumeMoveStatus& status = plan.status;
   const bool ends = move.cancels || move.is_being_deleted || !status.failure.empty();
-  if (!ends && std::ranges::count(status.volumes, MovePhase::kPending, &MovedVolume::phase) != 0)
+  if (!ends && std::ranges::contains(status.volumes, MovePhase::kPending, &MovedVolume::phase))
     return status.volumes.clear();
   for (std::size_t i = 0; ends && i < all.size(); ++i) {
     const bool is_own = all[i].link != nullptr && all[i].link->volume_move == move.name &&

@@ -105,9 +105,7 @@ json to_json(const VolumeMoveStatus& status) {
   return object;
 }
 
-bool VolumeMove::has_finalizer() const {
-  return std::ranges::count(finalizers, kMoveFinalizer) != 0;
-}
+bool VolumeMove::has_finalizer() const { return std::ranges::contains(finalizers, kMoveFinalizer); }
 
 std::optional<PersistentVolume> persistent_volume_from(const json& object) {
   if (object.is_null()) return std::nullopt;

@@ -65,8 +65,8 @@ Result<std::vector<Claim>> read_claims(kube::HttpClient& http, const Schedule& s
           const std::string name_space = string_member(metadata, "namespace");
           const std::string key = name_space + "/" + string_member(metadata, "name");
           const bool is_bound = string_member(member(object, "status"), "phase") == "Bound";
-          const bool is_permitted = schedule.namespaces.empty() ||
-                                    std::ranges::count(schedule.namespaces, name_space) != 0;
+          const bool is_permitted =
+              schedule.namespaces.empty() || std::ranges::contains(schedule.namespaces, name_space);
           claims[key] = {.key = key,
                          .uid = string_member(metadata, "uid"),
                          .volume = string_member(member(object, "spec"), "volumeName"),

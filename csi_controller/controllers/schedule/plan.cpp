@@ -46,7 +46,7 @@ struct Backup {
     return volume != nullptr && volume->phase == Volume::Phase::kStored;
   }
   [[nodiscard]] bool lists(const Backup& other) const {
-    return std::ranges::count(volume->listing, api::short_backup_id(other.volume->id)) != 0;
+    return std::ranges::contains(volume->listing, api::short_backup_id(other.volume->id));
   }
   // True if its listing is that of the repository in which a restore would look for `older`.
   [[nodiscard]] bool covers(const Backup& older) const {
@@ -183,7 +183,7 @@ class Planner {
     const bool has_class = snapshot.snapshot_class == schedule_.snapshot_class || is_older;
     if (is_local || !has_class || snapshot.claim.empty()) return;
     const bool is_in_scope =
-        namespaces.empty() || std::ranges::count(namespaces, snapshot.namespace_name) != 0;
+        namespaces.empty() || std::ranges::contains(namespaces, snapshot.namespace_name);
     if (!is_in_scope) return;
     backups_.push_back({.snapshot = &snapshot,
                         .content = content,
@@ -250,7 +250,7 @@ class Planner {
     for (const std::string& id : newest.volume->listing) {
       if (known_ids_.contains(id) || run_.seen.contains(id)) continue;
       const auto has = [&id](const std::vector<std::string>& ids) {
-        return std::ranges::count(ids, id) != 0;
+        return std::ranges::contains(ids, id);
       };
       const bool had_object = previous != nullptr && has(previous->volume->listing) &&
                               !has(previous->record.unknown) && !has(previous->record.doubtful);

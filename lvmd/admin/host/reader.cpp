@@ -256,7 +256,7 @@ class StateReader {
                member.paths.front() == names.paths.front();
       };
       const bool is_free = state::entries_of(device.directory / "holders").empty();
-      const bool is_named = std::ranges::count(nodes_, device.node) != 0;
+      const bool is_named = std::ranges::contains(nodes_, device.node);
       const bool may_be_member = is_free && (!names.array_id.empty() || is_named);
       if (!may_be_member && std::ranges::none_of(array.members, is_this)) continue;
       const auto superblock = state::read_superblock(device.node, array.metadata);

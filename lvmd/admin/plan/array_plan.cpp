@@ -140,7 +140,7 @@ Status check_dispensable(const Member& old, bool force) {
 Status distrust_volumes(const GroupState& state, const Array& array, bool force, Step& step) {
   const auto& pvs = state.group.physical_volumes;
   const auto is_on_array = [&](std::size_t index) {
-    return std::ranges::count(pvs.at(index).arrays, array.id, &Array::id) != 0;
+    return std::ranges::contains(pvs.at(index).arrays, array.id, &Array::id);
   };
   std::vector<Action> erasures;
   for (std::size_t index = 0; index < pvs.size(); ++index)

@@ -39,7 +39,7 @@ class DiskSearch {
                {state.name, pv.id});
       for (const model::Array& array : pv.arrays)
         for (const model::ArrayMember& member : array.members)
-          if (std::ranges::count(state.arrays(), &array) != 0)
+          if (std::ranges::contains(state.arrays(), &array))
             consider_member(state, pv, array, member);
     }
     for (const RecordedPv& record : records_)
@@ -70,7 +70,7 @@ class DiskSearch {
     const Disk& disk = state.disks.at(name_);
     const bool has_path = presence == Presence::kAttached && !disk.node.empty()
                               ? disk.has(names.paths)
-                              : std::ranges::count(names.paths, name_) != 0;
+                              : std::ranges::contains(names.paths, name_);
     if (has_id || has_path || name_ == names.serial) found[presence].push_back(std::move(id));
   }
 
@@ -116,7 +116,7 @@ Status check_lost_are_closed(const GroupState& state) {
 }
 
 bool is_being_removed(const PhysicalVolume& pv) {
-  return std::ranges::count(pv.tags, kRemovalTag) != 0;
+  return std::ranges::contains(pv.tags, kRemovalTag);
 }
 
 void plan_end_of_move(const GroupState& state, const PhysicalVolume& pv, Steps& steps) {

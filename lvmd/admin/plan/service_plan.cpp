@@ -160,7 +160,7 @@ Result<Settings> plan_settings(const cli::SetupOptions& options,
   Settings settings{
       .volume_group = options.volume_group.empty() ? groups.front() : options.volume_group,
       .csi = config->csi};
-  if (std::ranges::count(groups, settings.volume_group) == 0)
+  if (!std::ranges::contains(groups, settings.volume_group))
     return refuse("add a device class for volume group " + settings.volume_group);
   for (const model::DeviceClass& each : config->catalog.device_classes)
     if (each.volume_group == settings.volume_group && each.thin_pool)

@@ -81,7 +81,7 @@ std::vector<const model::Array*> GroupState::arrays() const {
   for (const model::PhysicalVolume& pv : group.physical_volumes)
     for (const model::Array& array : pv.arrays)
       // Several PVs can be partitions of one array.
-      if (std::ranges::count(all, array.device, &model::Array::device) == 0) all.push_back(&array);
+      if (!std::ranges::contains(all, array.device, &model::Array::device)) all.push_back(&array);
   return all;
 }
 

@@ -11,7 +11,7 @@ Result<const Step*> step_to_run(const Steps& confirmed, std::size_t wanted, cons
   const Step& due = confirmed.at(wanted);
   if (next != current.end()) {
     if (next->id == due.id) return &*next;
-    if (std::ranges::count(std::span{confirmed}.subspan(wanted), next->id, &Step::id) == 0)
+    if (!std::ranges::contains(std::span{confirmed}.subspan(wanted), next->id, &Step::id))
       return fail(
           Code::kFailedPrecondition,
           "the host has changed since the plan, which lacks the step \"{}\": repeat this command",

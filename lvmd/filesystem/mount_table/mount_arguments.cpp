@@ -72,7 +72,7 @@ BindAttributes bind_attributes(const MountSpec& spec) {
       .set = 0,
       .clear = MOUNT_ATTR__ATIME | MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NODIRATIME};
   const auto has = [&spec](std::string_view option) {
-    return std::ranges::find(spec.options, option) != spec.options.end();
+    return std::ranges::contains(spec.options, option);
   };
   (spec.nosuid || has("nosuid") ? attributes.set : attributes.clear) |= MOUNT_ATTR_NOSUID;
   (spec.nodev || has("nodev") ? attributes.set : attributes.clear) |= MOUNT_ATTR_NODEV;

@@ -28,7 +28,7 @@ DeviceNumber number_of(dev_t device) { return {.major = major(device), .minor = 
 void add_options(const char* list, std::vector<std::string>& options) {
   // Both lists contain ro or rw.
   for (const std::string& option : split(list == nullptr ? "" : list, ','))
-    if (std::ranges::find(options, option) == options.end()) options.push_back(option);
+    if (!std::ranges::contains(options, option)) options.push_back(option);
 }
 
 MountPoint mount_point(libmnt_fs* entry, const DeviceAt& device_at) {
@@ -40,7 +40,7 @@ MountPoint mount_point(libmnt_fs* entry, const DeviceAt& device_at) {
                    .source = text(mnt_fs_get_source(entry))};
   add_options(mnt_fs_get_vfs_options(entry), mount.options);
   add_options(mnt_fs_get_fs_options(entry), mount.options);
-  mount.read_only = std::ranges::find(mount.options, "ro") != mount.options.end();
+  mount.read_only = std::ranges::contains(mount.options, "ro");
   if (mount.file_system.major != 0)
     mount.device = mount.file_system;
   else if (mount.source.starts_with("/dev/"))

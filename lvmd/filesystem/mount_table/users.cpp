@@ -41,7 +41,7 @@ bool leads_to(const fs::path& link, Devices devices) {
   const auto file = file_at(link);
   if (!file) return false;
   const DeviceNumber there{.major = file->stx_dev_major, .minor = file->stx_dev_minor};
-  return std::ranges::find(devices, there) != devices.end();
+  return std::ranges::contains(devices, there);
 }
 
 bool leads_to_device(const fs::path& link, DeviceNumber device) {
@@ -167,7 +167,7 @@ void add_node_mounts(const std::vector<MountPoint>& mounts, const std::string& d
                      std::vector<std::string>& users) {
   const std::vector<std::string> paths = node_paths(directory);
   for (const MountPoint& mount : mounts)
-    if (mount.fs_type == "devtmpfs" && std::ranges::find(paths, mount.root) != paths.end())
+    if (mount.fs_type == "devtmpfs" && std::ranges::contains(paths, mount.root))
       users.push_back(fmt::format("device node mounted at {}", mount.target));
 }
 

@@ -79,8 +79,8 @@ Status check_file_system(std::string_view field, std::string_view type) {
 }
 
 Status check_mount_option(std::string_view field, std::string_view option) {
-  if (std::ranges::find(kPerMountOptions, option) != kPerMountOptions.end() ||
-      std::ranges::find(kFileSystemOptions, option) != kFileSystemOptions.end())
+  if (std::ranges::contains(kPerMountOptions, option) ||
+      std::ranges::contains(kFileSystemOptions, option))
     return {};
   return fail(Code::kInvalidArgument, "{}: \"{}\" is not one of {}, {}", field, option,
               fmt::join(kPerMountOptions, ", "), fmt::join(kFileSystemOptions, ", "))

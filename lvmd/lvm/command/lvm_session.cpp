@@ -96,7 +96,7 @@ Result<LvmOutcome> LvmSession::run(const LvmCommand& command) {
   const unsigned flagged = ioctl_counts().flagged_resumes;
   auto outcome = run_as_given(command);
   if (outcome && outcome->succeeded() && ioctl_counts().flagged_resumes == flagged &&
-      std::ranges::count(*command.arguments(), "--test") == 0)
+      !std::ranges::contains(*command.arguments(), "--test"))
     disable_ioctl_override();
   return outcome;
 }

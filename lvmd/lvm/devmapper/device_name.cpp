@@ -33,9 +33,9 @@ std::optional<LvLayer> parse_device_uuid(std::string_view uuid, std::string_view
     device.layer = DeviceLayer::kThinPool;
   } else if (suffix == kRealSuffix) {
     device.layer = DeviceLayer::kReal;
-  } else if (std::ranges::find(kCachePartSuffixes, suffix) != kCachePartSuffixes.end()) {
+  } else if (std::ranges::contains(kCachePartSuffixes, suffix)) {
     device.layer = DeviceLayer::kCachePart;
-  } else if (std::ranges::find(kOwnSuffixes, suffix) != kOwnSuffixes.end()) {
+  } else if (std::ranges::contains(kOwnSuffixes, suffix)) {
     device.layer = DeviceLayer::kVolume;
   }
   return device;

@@ -44,7 +44,7 @@ class Resumer {
 
  private:
   [[nodiscard]] bool is_mapped(std::uint64_t number) const {
-    return std::ranges::find(listed_, number, &ListedDevice::number) != listed_.end();
+    return std::ranges::contains(listed_, number, &ListedDevice::number);
   }
   [[nodiscard]] std::string name_of(std::uint64_t number) const {
     const auto found = std::ranges::find(listed_, number, &ListedDevice::number);
@@ -113,7 +113,7 @@ Status remove_devices(std::vector<GroupDevice> devices) {
   for (const GroupDevice& device : devices) {
     const auto may_use_it = [&device](const GroupDevice& other) {
       return other.info.state.inactive_table ||
-             std::ranges::count(other.below, device.listed.number) != 0;
+             std::ranges::contains(other.below, device.listed.number);
     };
     if (device.info.state.open_count > std::ranges::count_if(devices, may_use_it))
       return in_use(device);

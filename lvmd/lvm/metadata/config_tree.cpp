@@ -293,7 +293,7 @@ Result<std::vector<std::string>> parse_flags(const ConfigSection& section, std::
   auto flags = section.texts(key);
   if (!flags) return flags;
   for (const std::string& flag : *flags)
-    if (std::ranges::find(known, flag) == known.end())
+    if (!std::ranges::contains(known, flag))
       return fail(Code::kUnimplemented, "{}/{} contains the unsupported flag {}", section.path(),
                   key, flag);
   return flags;

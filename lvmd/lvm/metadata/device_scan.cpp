@@ -40,9 +40,7 @@ Scan scan_devices(std::span<const std::string> paths) {
       scan.problems.push_back(device.error().message);
       continue;
     }
-    if (std::ranges::find(scan.devices, device->identity(), &ScannedDevice::identity) !=
-        scan.devices.end())
-      continue;
+    if (std::ranges::contains(scan.devices, device->identity(), &ScannedDevice::identity)) continue;
     auto scanned = scan_device(*device, path, scan);
     if (scanned)
       scan.devices.push_back(*std::move(scanned));

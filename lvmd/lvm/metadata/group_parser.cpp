@@ -79,7 +79,7 @@ class Connector {
   Status apply(const Reference& reference, LvMetadata& lv) const {
     LvMetadata* const other = find(reference.name);
     if (other == nullptr || other == &lv) return dangling(lv, reference.name);
-    if (reference.needed && std::ranges::find(lv.needs, other->name) == lv.needs.end())
+    if (reference.needed && !std::ranges::contains(lv.needs, other->name))
       lv.needs.push_back(other->name);
     if (!reference.assigned_trait) return {};
     const LvTrait assigned_trait = *reference.assigned_trait;
@@ -155,10 +155,6 @@ constexpr std::array<std::string_view, 2> kGroupFlags{"WRITE_LOCKED", "NOAUTOACT
 constexpr std::array<std::string_view, 3> kPvStatus{"ALLOCATABLE", "EXPORTED", "MISSING"};
 constexpr std::array<std::string_view, 1> kPvFlags{"MISSING"};
 
-bool has(const std::vector<std::string>& flags, std::string_view flag) {
-  return std::ranges::find(flags, flag) != flags.end();
-}
-
 Result<ConfigSection> find_group(const ConfigTree& tree, const std::string& name) {
   const ConfigSection root = tree.root();
   FieldReader read;
@@ -179,11 +175,11 @@ Status check_access(const ConfigSection& group, const std::string& name,
                     std::string_view accepted_system_id) {
   ASSIGN_OR_RETURN(const auto status, parse_flags(group, "status", kGroupStatus));
   RETURN_IF_ERROR(parse_flags(group, "flags", kGroupFlags));
-  if (has(status, "EXPORTED"))
+  if (std::ranges::contains(status, "EXPORTED"))
     return fail(Code::kUnavailable,
                 "volume group {} is exported: `vgimport {}` makes it usable again", name, name);
   ASSIGN_OR_RETURN(const auto lock_type, group.text_or_empty("lock_type"));
-  if (has(status, "CLUSTERED") || has(status, "SHARED") ||
+  if (std::ranges::contains(status, "CLUSTERED") || std::ranges::contains(status, "SHARED") ||
       (!lock_type.empty() && lock_type != "none"))
     return fail(Code::kUnavailable,
                 "volume group {} is shared between hosts (lock_type \"{}\"): lvmd does not support "
@@ -207,8 +203,8 @@ Result<model::PhysicalVolume> parse_pv(const ConfigSection& section) {
   const auto flags = read.unwrap(parse_flags(section, "flags", kPvFlags));
   pv.size = {read.unwrap(section.number("pe_count", UINT32_MAX))};
   pv.tags = read.unwrap(section.texts("tags"));
-  pv.allocatable = has(status, "ALLOCATABLE");
-  pv.missing = has(status, "MISSING") || has(flags, "MISSING");
+  pv.allocatable = std::ranges::contains(status, "ALLOCATABLE");
+  pv.missing = std::ranges::contains(status, "MISSING") || std::ranges::contains(flags, "MISSING");
   return read.finish(std::move(pv));
 }
 

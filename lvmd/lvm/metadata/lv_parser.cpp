@@ -32,7 +32,7 @@ Status read_flags(const ConfigSection& section, LvMetadata& lv) {
   const auto status = read.unwrap(parse_flags(section, "status", kStatus));
   const auto flags = read.unwrap(parse_flags(section, "flags", kFlags));
   const auto has = [](const std::vector<std::string>& list, std::string_view flag) {
-    return std::ranges::find(list, flag) != list.end();
+    return std::ranges::contains(list, flag);
   };
   lv.readable = has(status, "READ");
   // LVM writes WRITE_LOCKED instead of WRITE to hide the permission from older versions.

@@ -185,7 +185,7 @@ model::MetadataCopies MetadataReader::copies() const {
       } else if (area.header->text) {
         longest = std::min(longest, max_text_size(*area.header));
         const TextKey key = key_of(*area.header->text);
-        if (key == newest_ || std::ranges::find(keys_, key) == keys_.end()) continue;
+        if (key == newest_ || !std::ranges::contains(keys_, key)) continue;
         outdated.push_back(
             fmt::format("{}: metadata area at {}: this copy of the metadata is outdated",
                         device.path, area.range.offset));

@@ -237,7 +237,7 @@ Status read_type_flags(const ConfigSection& section, std::string_view& type, LvT
   while (!flags.empty()) {
     flags.remove_prefix(1);
     const std::string_view flag = flags.substr(0, flags.find('+'));
-    if (std::ranges::find(kTypeFlags, flag) == kTypeFlags.end())
+    if (!std::ranges::contains(kTypeFlags, flag))
       return fail(Code::kUnimplemented, "{}: lvmd cannot read the segment type {} from metadata",
                   section.path(), whole);
     if (flag == "REMOVE_AFTER_RESHAPE") traits.add(LvTrait::kRemoveAfterReshape);

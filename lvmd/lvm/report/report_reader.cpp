@@ -119,10 +119,6 @@ struct FirstSegment {
   std::uint32_t stripes = 1;
 };
 
-bool has(const std::vector<std::string>& list, std::string_view item) {
-  return std::ranges::find(list, item) != list.end();
-}
-
 std::vector<ReportRow> rows(const json& report, const char* part) {
   std::vector<ReportRow> result;
   const auto found = report.find(part);
@@ -169,11 +165,13 @@ Result<model::PhysicalVolume> parse_pv(const ReportRow& row) {
 // private, but visible.
 model::LvRole role_of(bool hidden, const std::vector<std::string>& roles,
                       const std::vector<std::string>& layout) {
-  const bool is_cache_pool = has(layout, "cache") && has(layout, "pool");
+  const bool is_cache_pool =
+      std::ranges::contains(layout, "cache") && std::ranges::contains(layout, "pool");
   if (hidden || is_cache_pool) return model::LvRole::kInternal;
-  if (has(layout, "thin"))
-    return has(layout, "pool") ? model::LvRole::kThinPool : model::LvRole::kThin;
-  return has(roles, "thicksnapshot") ? model::LvRole::kCowSnapshot : model::LvRole::kPlain;
+  if (std::ranges::contains(layout, "thin"))
+    return std::ranges::contains(layout, "pool") ? model::LvRole::kThinPool : model::LvRole::kThin;
+  return std::ranges::contains(roles, "thicksnapshot") ? model::LvRole::kCowSnapshot
+                                                       : model::LvRole::kPlain;
 }
 
 model::DeviceState device_state(std::uint32_t major, std::uint32_t minor, model::LvAttr flags) {
@@ -202,7 +200,7 @@ Result<model::LogicalVolume> parse_lv(const ReportRow& row, std::string_view vg_
   // LVM reports the parent for parts of RAID volumes, mirrors and pools, but not of caches.
   lv.part_of = read.unwrap(row.name("lv_parent"));
   // For a cached volume, pool_lv is the cache.
-  if (has(layout, "thin")) lv.pool = read.unwrap(row.name("pool_lv"));
+  if (std::ranges::contains(layout, "thin")) lv.pool = read.unwrap(row.name("pool_lv"));
   lv.path = fmt::format("/dev/{}/{}", vg_name, lv.name);
   lv.attr = read.unwrap(row.text("lv_attr"));
   if (const auto first = segments.find(lv.id); first != segments.end()) {

@@ -52,9 +52,9 @@ ArrayMember read_member(const SysfsPath& directory, const std::string& version) 
                      .size = {number_in(directory / "block/size") * model::kSectorSize},
                      .data_offset = {number_in(directory / "offset") * model::kSectorSize}};
   const auto flags = split(first_line(directory / "state"), ',');
-  if (std::ranges::count(flags, "in_sync") != 0) member.state = kInSync;
+  if (std::ranges::contains(flags, "in_sync")) member.state = kInSync;
   // A member that has just been removed has no state.
-  if (std::ranges::count(flags, "faulty") != 0 || flags.empty()) member.state = kFailed;
+  if (std::ranges::contains(flags, "faulty") || flags.empty()) member.state = kFailed;
   if (member.state == kFailed) return member;
   const auto superblock = read_superblock(member.paths.front(), version);
   member.responds = superblock.has_value();

@@ -112,7 +112,7 @@ std::vector<std::string> accepted_nodes(const std::vector<HostDevice>& devices,
   });
   const std::vector<std::string> directories = strings_in(setting_in(configuration, "scan"));
   NamesByNumber names;
-  if (filters.empty() && std::ranges::count(directories, std::string{"/dev"}) != 0) {
+  if (filters.empty() && std::ranges::contains(directories, std::string{"/dev"})) {
     for (const HostDevice& device : devices) names[device.number].push_back(device.node);
   } else {
     for (const std::string& directory : directories) add_names(directory, names);
@@ -125,7 +125,7 @@ std::vector<std::string> accepted_nodes(const std::vector<HostDevice>& devices,
     std::erase_if(
         own, [](const std::string& name) { return !model::only_devices(std::span{&name, 1}); });
     if (!own.empty())
-      nodes.push_back(std::ranges::count(own, device.node) != 0 ? device.node : own.front());
+      nodes.push_back(std::ranges::contains(own, device.node) ? device.node : own.front());
   }
   return nodes;
 }
@@ -139,13 +139,13 @@ bool host_accepts(const std::string& configuration, const std::vector<std::strin
 std::vector<std::string> exposed_kinds(const std::vector<HostDevice>& devices,
                                        const std::string& configuration) {
   std::vector<std::string> kinds;
-  if (std::ranges::count(strings_in(setting_in(configuration, "scan")), std::string{"/dev"}) == 0)
+  if (!std::ranges::contains(strings_in(setting_in(configuration, "scan")), std::string{"/dev"}))
     return kinds;
   // kubelet takes the first free loop device.
   constexpr int kLoopDevices = 128;
   for (int i = 0; i < kLoopDevices && kinds.empty(); ++i)
     if (const std::string loop = fmt::format("/dev/loop{}", i);
-        std::ranges::count(devices, loop, &HostDevice::node) == 0 &&
+        !std::ranges::contains(devices, loop, &HostDevice::node) &&
         host_accepts(configuration, {loop, fmt::format("/dev/block/7:{}", i)}))
       kinds.emplace_back("kubelet's loop devices");
   const auto accepts_mapped = [&configuration](const std::string& name) {
@@ -188,9 +188,9 @@ std::vector<std::string> exposed_devices(const std::vector<HostDevice>& devices,
     const auto directory = std::filesystem::canonical(directory_of(number), error);
     const std::string name = directory.filename();
     if (error || first_line(directory / "size") == "0" ||
-        std::ranges::count(devices, number, &HostDevice::number) != 0 ||
-        std::ranges::count(unresponsive, name) != 0 ||
-        std::ranges::count(unresponsive, directory.parent_path().filename().string()) != 0 ||
+        std::ranges::contains(devices, number, &HostDevice::number) ||
+        std::ranges::contains(unresponsive, name) ||
+        std::ranges::contains(unresponsive, directory.parent_path().filename().string()) ||
         (!scans_volumes && first_line(directory / "dm/uuid").starts_with("LVM-")))
       continue;
     if (file ? devices_file_without(entries, paths, ids_of(name)) != entries
@@ -250,11 +250,11 @@ std::string restrict_devices_file(const std::string& text, const std::vector<Hos
     const std::string pv = entry_field(line, "PVID=");
     if (type == "devname") {
       const std::string node = nodes_by_pv.count(pv) == 1 ? nodes_by_pv.find(pv)->second : name;
-      if (std::ranges::count(devices, device_number_of(node), &HostDevice::number) == 0) continue;
+      if (!std::ranges::contains(devices, device_number_of(node), &HostDevice::number)) continue;
       const std::string part = entry_field(line, "PART=");
       line = fmt::format("IDTYPE=devname IDNAME={0} DEVNAME={0} PVID={1}", node, pv);
       if (!part.empty()) line += " PART=" + part;
-    } else if (std::ranges::count(kVirtualIds, std::string_view{type}) != 0 &&
+    } else if (std::ranges::contains(kVirtualIds, std::string_view{type}) &&
                !ids.contains(comparable_id(name))) {
       continue;
     }
@@ -269,8 +269,7 @@ std::string devices_file_without(const std::string& text, const std::vector<std:
                         const std::vector<std::string>& values) {
     std::istringstream fields{line};
     for (std::string field; fields >> field;)
-      if (field.starts_with(key) &&
-          std::ranges::find(values, field.substr(key.size())) != values.end())
+      if (field.starts_with(key) && std::ranges::contains(values, field.substr(key.size())))
         return true;
     return false;
   };

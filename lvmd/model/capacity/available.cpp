@@ -124,7 +124,7 @@ Bytes size_by(decltype(guaranteed_extents_per_area)& rows, const VolumeGroup& gr
   if (layout.policy.empty()) layout.policy = group.allocation_policy;
   // An lvcreate operand that matches no known PV path may refer to any PV.
   const auto is_called = [](const PhysicalVolume& pv, const std::string& path) {
-    return pv.device == path || std::ranges::count(pv.paths, path) != 0;
+    return pv.device == path || std::ranges::contains(pv.paths, path);
   };
   const auto is_unknown = [&](const std::string& path) {
     return std::ranges::none_of(group.physical_volumes,

@@ -17,7 +17,7 @@ namespace {
 using Words = std::span<const std::string>;
 
 Status check_device(const internal::VolumeDevice& device, Words volume_groups) {
-  if (std::ranges::find(volume_groups, device.volume_group()) == volume_groups.end())
+  if (!std::ranges::contains(volume_groups, device.volume_group()))
     return fail(Code::kInvalidArgument, "volume group \"{}\" is not configured",
                 device.volume_group());
   return model::check_lv_name("name", device.name());
@@ -46,7 +46,7 @@ Status check_kubelet(const internal::KubeletTarget& message, const JobLimits& li
                      std::initializer_list<filesystem::TargetKind> kinds) {
   if (!limits.kubelet) return fail(Code::kInvalidArgument, "lvmd.yaml has no csi section");
   ASSIGN_OR_RETURN(const auto target, ipc::from_proto(message));
-  if (std::ranges::find(kinds, target.kind) == kinds.end())
+  if (!std::ranges::contains(kinds, target.kind))
     return fail(Code::kInvalidArgument,
                 "this kind of kubelet target path is not valid for this operation");
   return {};

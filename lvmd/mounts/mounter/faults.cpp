@@ -35,7 +35,7 @@ Result<std::vector<filesystem::MountPoint>> mount_points_of(dev_t device) {
 bool has_stopped(const filesystem::MountPoint& point) {
   // After an error, the kernel leaves "rw" in the options of a writable mount.
   return (point.read_only && point.options.front() == "rw") ||
-         std::ranges::count(point.options, "emergency_ro") != 0 ||
+         std::ranges::contains(point.options, "emergency_ro") ||
          fs_types::has_shut_down(point.target);
 }
 

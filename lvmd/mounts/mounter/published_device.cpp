@@ -139,8 +139,7 @@ bool should_be_read_only(const std::vector<filesystem::MountPoint>& table,
                          filesystem::DeviceNumber device) {
   return !publications.empty() &&
          std::ranges::all_of(publications, &filesystem::MountPoint::read_only) &&
-         std::ranges::find(table, std::optional{device}, &filesystem::MountPoint::device) ==
-             table.end();
+         !std::ranges::contains(table, std::optional{device}, &filesystem::MountPoint::device);
 }
 
 Status update_write_access(int fd, filesystem::DeviceNumber device) {

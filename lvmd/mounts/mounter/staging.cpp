@@ -156,7 +156,7 @@ Status permit_staging_beside_topolvm(const OpenVolume& volume,
   const bool only_readers = std::ranges::all_of(own, [&](const ListedMount& mount) {
     const auto target = filesystem::parse_target_suffix(mount.target, kubelet);
     return target && target->kind == filesystem::TargetKind::kPodMount &&
-           std::ranges::count(mount.point.options, "rw") == 0 &&
+           !std::ranges::contains(mount.point.options, "rw") &&
            !fs_types::CsiOptions{.file_system = mount.point.options}.skips_recovery();
   });
   if (own.empty() || !only_readers) return {};

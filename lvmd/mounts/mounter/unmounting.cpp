@@ -194,7 +194,7 @@ std::optional<model::VolumeName> volume_at(const filesystem::MountPoint& point) 
 
 Status check_permitted(const internal::UnmountVolume& job, const internal::MountedVolume& mount) {
   const std::string volume = fmt::format("{}/{}", mount.volume_group(), mount.name());
-  if (!job.restricted() || std::ranges::count(job.permitted(), volume) != 0) return {};
+  if (!job.restricted() || std::ranges::contains(job.permitted(), volume)) return {};
   return fail(Code::kPermissionDenied,
               "only root may unmount {}: it is not a known lvmd or TopoLVM volume", mount.target())
       .because(reason::kVolumeForeign);

@@ -34,7 +34,7 @@ void add_error(v1::GetUsageResponse& usage, std::string_view kind, std::uint64_t
 }
 
 bool has_option(const ListedMount& mount, std::string_view option) {
-  return std::ranges::find(mount.point.options, option) != mount.point.options.end();
+  return std::ranges::contains(mount.point.options, option);
 }
 
 Status fill_in_errors(const ListedMount& mount, const OpenVolume& volume, int root,

@@ -165,8 +165,8 @@ std::optional<filesystem::KubeletRoot> kubelet_of(const internal::ServerSetup& s
 
 bool has_group(const volumes::Backend& backend, std::string_view volume_group) {
   const auto catalog = backend.catalog();
-  return std::ranges::find(catalog->device_classes, volume_group,
-                           &model::DeviceClass::volume_group) != catalog->device_classes.end();
+  return std::ranges::contains(catalog->device_classes, volume_group,
+                               &model::DeviceClass::volume_group);
 }
 
 // A job that names no volume counts for every volume group.

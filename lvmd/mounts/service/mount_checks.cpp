@@ -44,8 +44,7 @@ Result<std::string> target_of(std::span<const std::string> roots, const v1::Moun
 Status check_options(const v1::MountRequest& request) {
   for (const std::string& option : request.options()) {
     RETURN_IF_ERROR(filesystem::check_mount_option("options", option));
-    const bool is_per_mount = std::ranges::find(filesystem::kPerMountOptions, option) !=
-                              filesystem::kPerMountOptions.end();
+    const bool is_per_mount = std::ranges::contains(filesystem::kPerMountOptions, option);
     if (!request.bind_from().empty() && !is_per_mount)
       return wrong_together("options",
                             fmt::format("options: \"{}\" applies to the whole file system: set it "
@@ -200,8 +199,8 @@ v1::MountEntry to_message(const model::ClassCatalog& catalog,
                           const internal::MountedVolume& mount) {
   v1::MountEntry entry;
   entry.set_target(mount.target());
-  if (std::ranges::find(catalog.device_classes, mount.volume_group(),
-                        &model::DeviceClass::volume_group) != catalog.device_classes.end()) {
+  if (std::ranges::contains(catalog.device_classes, mount.volume_group(),
+                            &model::DeviceClass::volume_group)) {
     entry.set_volume_group(mount.volume_group());
     entry.set_name(mount.name());
   }

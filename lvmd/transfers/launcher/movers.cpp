@@ -34,7 +34,7 @@ namespace {
 Status check_device(const internal::VolumeDevice& device,
                     std::span<const std::string> volume_groups,
                     const std::filesystem::path& sysfs) {
-  if (std::ranges::find(volume_groups, device.volume_group()) == volume_groups.end())
+  if (!std::ranges::contains(volume_groups, device.volume_group()))
     return fail(Code::kInvalidArgument, "volume group \"{}\" is not configured",
                 device.volume_group());
   const std::string number = fmt::format("{}:{}", device.major(), device.minor());

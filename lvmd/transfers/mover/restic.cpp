@@ -148,8 +148,7 @@ class Restic::Prepared {
 
   std::optional<TransferFailure> take_exit(int code) {
     exit_code_ = code;
-    if (std::ranges::find(call_.expected_exit_codes, code) != call_.expected_exit_codes.end())
-      return std::nullopt;
+    if (std::ranges::contains(call_.expected_exit_codes, code)) return std::nullopt;
     failure_.exit_code = code;
     return TransferFailure{.error = explain(failure_)};
   }

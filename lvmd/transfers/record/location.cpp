@@ -97,7 +97,7 @@ Status check_location(std::string_view field, std::string_view location) {
 }
 
 Status check_option(std::string_view field, std::string_view name, std::string_view value) {
-  if (!(std::ranges::find(kOptions, name) != kOptions.end()))
+  if (!(std::ranges::contains(kOptions, name)))
     return refuse(field, name,
                   fmt::format("\"{}\" is not allowed; allowed options: {}", name.substr(0, 64),
                               fmt::join(kOptions, ", ")));

@@ -231,7 +231,7 @@ bool Observation::awaits_new_disk(const model::VolumeGroup& group) {
   if (std::exchange(is_access_fresh_, false) || !last_ || !*last_) return false;
   return std::ranges::any_of(group.physical_volumes, [this](const model::PhysicalVolume& pv) {
     return pv.missing &&
-           std::ranges::count((*last_)->physical_volumes, pv.id, &model::PhysicalVolume::id) == 0;
+           !std::ranges::contains((*last_)->physical_volumes, pv.id, &model::PhysicalVolume::id);
   });
 }
 
@@ -240,7 +240,7 @@ void Observation::omit_unconfirmed_damage(model::VolumeGroup& group, Clock::time
   // The field is emptied, so that a copy which is omitted does not count as a change of the state.
   const auto outdated = std::exchange(group.copies.outdated, {});
   const auto is_outdated = [&outdated](const std::string& copy) {
-    return std::ranges::count(outdated, copy) != 0;
+    return std::ranges::contains(outdated, copy);
   };
   if (!damaged || std::ranges::none_of(*damaged, is_outdated)) return outdated_since_.reset();
   if (!outdated_since_) outdated_since_ = now;

@@ -194,8 +194,7 @@ void ObserverLoop::on_uevents() {
     // be a different device of the same name now.
     return event.dm_uuid.starts_with(prefix) ||
            observation_.has_device(makedev(event.major, event.minor)) ||
-           std::ranges::find(observation_.devices(), "/dev/" + event.devname) !=
-               observation_.devices().end();
+           std::ranges::contains(observation_.devices(), "/dev/" + event.devname);
   };
   if (!drained || drained->lost || std::ranges::any_of(drained->events, concerns))
     observation_.mark_changed(now);
@@ -304,7 +303,7 @@ void ObserverLoop::probe() {
         device ? device->read(0, kProbeSize) : Result<std::string>{std::unexpected(device.error())};
     if (bytes) continue;
     unreadable.push_back(path);
-    if (std::ranges::find(unreadable_, path) != unreadable_.end()) continue;
+    if (std::ranges::contains(unreadable_, path)) continue;
     log::warning(fmt::format("cannot read a physical volume of volume group {}: {}",
                              observation_.name(), bytes.error().message),
                  {{log::kVg, observation_.name()}});

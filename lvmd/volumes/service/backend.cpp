@@ -157,7 +157,7 @@ Status Backend::attach_worker(std::string_view volume_group, ipc::Channel channe
 void Backend::reconfigure(model::ClassCatalog catalog,
                           const std::vector<std::string>& volume_groups) {
   const auto gone = [&volume_groups](const std::string& name) {
-    return std::ranges::find(volume_groups, name) == volume_groups.end();
+    return !std::ranges::contains(volume_groups, name);
   };
   auto next = std::make_shared<const model::ClassCatalog>(std::move(catalog));
   for (const std::string& name : std::views::keys(workers_))

@@ -41,7 +41,7 @@ std::vector<std::string> pools_of(const model::VolumeGroup& group,
     if (device_class.volume_group != group.name || !device_class.thin_pool) continue;
     const model::LogicalVolume* const pool = group.find(device_class.thin_pool->name);
     if (pool != nullptr && std::invoke(condition, *pool) &&
-        std::ranges::find(pools, pool->name) == pools.end())
+        !std::ranges::contains(pools, pool->name))
       pools.push_back(pool->name);
   }
   return pools;
@@ -198,8 +198,7 @@ void HealthTracker::configure(std::shared_ptr<const model::ClassCatalog> catalog
   catalog_ = std::move(catalog);
   for (auto& [name, service] : services_) {
     if (service.volume_group.empty() || !service.configured) continue;
-    service.configured =
-        std::ranges::find(volume_groups, service.volume_group) != volume_groups.end();
+    service.configured = std::ranges::contains(volume_groups, service.volume_group);
     if (!service.configured)
       service.statuses.publish([] { return message_of(HealthMessage::SERVICE_UNKNOWN); });
   }
@@ -269,7 +268,7 @@ void HealthTracker::update_warnings(Service& service) const {
   const std::vector<GroupWarning> before =
       std::exchange(service.warnings, find_warnings(**group, *catalog_));
   const auto is_among = [](const std::vector<GroupWarning>& warnings, const GroupWarning& warning) {
-    return std::ranges::find(warnings, warning.subject, &GroupWarning::subject) != warnings.end();
+    return std::ranges::contains(warnings, warning.subject, &GroupWarning::subject);
   };
   for (const GroupWarning& warning : service.warnings)
     if (!is_among(before, warning)) log::warning(warning.text, {{log::kVg, service.volume_group}});

@@ -24,7 +24,7 @@ Result<model::ClassCatalog> catalog_of(const internal::ClassCatalog& message,
   auto catalog = ipc::from_proto(message);
   if (!catalog) return catalog;
   for (const model::DeviceClass& device_class : catalog->device_classes)
-    if (std::ranges::find(volume_groups, device_class.volume_group) == volume_groups.end())
+    if (!std::ranges::contains(volume_groups, device_class.volume_group))
       return fail(Code::kInvalidArgument,
                   "volume group {} of device class {} is not in the list of volume groups",
                   device_class.volume_group, device_class.name);

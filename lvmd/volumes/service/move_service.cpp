@@ -97,7 +97,7 @@ std::string data_time_of(const v1::MoveState& target) {
   const v1::Checkpoint& at = target.checkpoint();
   const bool has_round = at.snapshot().empty()
                              ? at.rounds() > 0 && at.partial().empty()
-                             : std::ranges::count(target.snapshots(), at.snapshot()) != 0;
+                             : std::ranges::contains(target.snapshots(), at.snapshot());
   if (!has_round) return {};
   return at.time().empty() ? "unknown" : at.time();
 }

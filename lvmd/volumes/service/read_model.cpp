@@ -47,7 +47,7 @@ ReadModel::ReadModel(const std::vector<std::string>& volume_groups) {
 void ReadModel::set_volume_groups(const std::vector<std::string>& volume_groups) {
   const std::lock_guard lock{mutex_};
   std::erase_if(slots_, [&volume_groups](const auto& entry) {
-    return std::ranges::find(volume_groups, entry.first) == volume_groups.end();
+    return !std::ranges::contains(volume_groups, entry.first);
   });
   for (const std::string& name : volume_groups) slots_.try_emplace(name);
 }

@@ -13,7 +13,7 @@ namespace {
 
 Result<CheckedChange> change_of_kept(const model::ClassCatalog& catalog, const std::string& group,
                                      const std::string& id) {
-  if (std::ranges::count(catalog.device_classes, group, &model::DeviceClass::volume_group) == 0)
+  if (!std::ranges::contains(catalog.device_classes, group, &model::DeviceClass::volume_group))
     return fail(Code::kInvalidArgument, "volume_group \"{}\" is in no device class", group);
   RETURN_IF_ERROR(model::check_transfer_id("id", id));
   return CheckedChange{.volume_group = group, .volume = id, .request = {}};

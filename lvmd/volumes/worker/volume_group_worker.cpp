@@ -118,7 +118,7 @@ Error blame_disks(Error error, const std::vector<model::PhysicalVolume>& before,
     return error;
   const auto is_unchanged = [](const model::PhysicalVolume& one,
                                const model::PhysicalVolume& other) {
-    return one.device == other.device && std::ranges::count(other.tags, kRemovalTag) == 0;
+    return one.device == other.device && !std::ranges::contains(other.tags, kRemovalTag);
   };
   const auto is_changing = [](const model::LogicalVolume& lv) {
     return lv.is_pvmove() ||

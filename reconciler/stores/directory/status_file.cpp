@@ -225,7 +225,7 @@ void ProblemLog::report(const DirectoryScan& reading, const DirectoryStatus& sta
                              status.untrusted_reason));
   }
   for (const FileProblem& problem : status.problems)
-    if (std::ranges::count(reported_.problems, problem) == 0)
+    if (!std::ranges::contains(reported_.problems, problem))
       log::error(
           fmt::format("{}:{}: {}. The file is ignored; until it is repaired no volume is removed "
                       "for a missing manifest",

@@ -42,7 +42,7 @@ void add_csi(const std::optional<CsiStatus>& before, const std::optional<CsiStat
 std::string finalizer_patch(const LogicalVolume& object) {
   std::vector<std::string> finalizers = object.finalizers;
   const std::string ours = finalizer_of(object.key.group);
-  if (std::ranges::count(finalizers, ours) == 0) finalizers.push_back(ours);
+  if (!std::ranges::contains(finalizers, ours)) finalizers.push_back(ours);
   json metadata{
       {"resourceVersion", object.resource_version},
       {"finalizers", finalizers},

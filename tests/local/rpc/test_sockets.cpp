@@ -105,8 +105,8 @@ TEST_CASE("the read-only socket has no LVService and no MountService [P-SOCK-2]"
   REQUIRE(services.ok());
   CHECK(std::ranges::count(services.response, "proto.VGService") == 1);
   CHECK(std::ranges::count(services.response, "lvmd.v1.StatusService") == 1);
-  CHECK(std::ranges::count(services.response, "lvmd.v1.MountService") == 0);
-  CHECK(std::ranges::count(services.response, "proto.LVService") == 0);
+  CHECK(!std::ranges::contains(services.response, "lvmd.v1.MountService"));
+  CHECK(!std::ranges::contains(services.response, "proto.LVService"));
 }
 
 TEST_CASE("the server accepts hundreds of short-lived connections", "[rpc]") {

@@ -288,7 +288,7 @@ TEST_CASE("TransferService is on the full socket only, and reflection describes 
   CHECK(client.reflection_describes("lvmd.v1.TransferService"));
   const std::string name = "lvmd.v1.TransferService";
   CHECK(std::ranges::count(client.reflected_services().response, name) == 1);
-  CHECK(std::ranges::count(reader.reflected_services().response, name) == 0);
+  CHECK(!std::ranges::contains(reader.reflected_services().response, name));
 }
 
 TEST_CASE("no credential is in the log, an answer or a file [P-XFER-5]", "[rpc]") {

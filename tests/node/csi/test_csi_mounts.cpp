@@ -16,7 +16,7 @@ namespace {
 std::string mode_of(const std::string& path) { return output_of("stat -c '%a %u %g' " + path); }
 
 bool has(const internal::MountedVolume& mount, const std::string& option) {
-  return std::ranges::find(mount.options(), option) != mount.options().end();
+  return std::ranges::contains(mount.options(), option);
 }
 
 void check_first_staging(const std::string& type) {

@@ -18,7 +18,7 @@ namespace v1 = lvmd::v1;
 namespace {
 
 bool has(const v1::MountEntry& mount, const std::string& option) {
-  return std::ranges::find(mount.options(), option) != mount.options().end();
+  return std::ranges::contains(mount.options(), option);
 }
 
 }  // namespace

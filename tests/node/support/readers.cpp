@@ -52,9 +52,9 @@ std::vector<std::string> show(const model::VolumeGroup& group) {
 std::string differences(const std::vector<std::string>& own, const std::vector<std::string>& lvm) {
   std::string text;
   for (const std::string& line : own)
-    if (std::ranges::find(lvm, line) == lvm.end()) text += fmt::format("  own {}\n", line);
+    if (!std::ranges::contains(lvm, line)) text += fmt::format("  own {}\n", line);
   for (const std::string& line : lvm)
-    if (std::ranges::find(own, line) == own.end()) text += fmt::format("  lvm {}\n", line);
+    if (!std::ranges::contains(own, line)) text += fmt::format("  lvm {}\n", line);
   return text;
 }
 

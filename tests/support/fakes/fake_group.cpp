@@ -318,12 +318,11 @@ Result<std::optional<LogicalVolume>> FakeGroup::change_tags(const internal::Chan
   std::vector<std::string> tags = lv->tags;
   for (const std::string& tag : request.remove()) std::erase(tags, tag);
   std::erase_if(tags, [&request](const std::string& tag) {
-    return std::ranges::find(request.replace(), model::private_key(tag)) !=
-               request.replace().end() &&
-           std::ranges::find(request.add(), tag) == request.add().end();
+    return std::ranges::contains(request.replace(), model::private_key(tag)) &&
+           !std::ranges::contains(request.add(), tag);
   });
   for (const std::string& tag : request.add()) {
-    if (std::ranges::find(tags, tag) != tags.end()) continue;
+    if (std::ranges::contains(tags, tag)) continue;
     for (const std::string& other : tags)
       if (model::private_key(other) == model::private_key(tag))
         return fail(Code::kFailedPrecondition, "{} has {}, not {}", lv->path, other, tag)

@@ -156,7 +156,7 @@ Status ModelExecutor::lvchange(const Arguments& arguments) {
   }
   for (const std::string& tag : arguments.all("--deltag")) std::erase(lv.tags, tag);
   for (const std::string& tag : arguments.all("--addtag"))
-    if (std::ranges::count(lv.tags, tag) == 0) lv.tags.push_back(tag);
+    if (!std::ranges::contains(lv.tags, tag)) lv.tags.push_back(tag);
   if (arguments.has("-k")) set_skip_flag(lv, arguments.value("-k") == "y");
   if (arguments.has("-p")) lv.writable = arguments.value("-p") != "r";
   commit();

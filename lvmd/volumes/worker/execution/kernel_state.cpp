@@ -32,8 +32,7 @@ Failure kernel_differs(const model::LogicalVolume& lv, std::string_view how) {
 }
 
 bool has_volume(const model::VolumeGroup& group, std::string_view id) {
-  return std::ranges::find(group.logical_volumes, id, &model::LogicalVolume::id) !=
-         group.logical_volumes.end();
+  return std::ranges::contains(group.logical_volumes, id, &model::LogicalVolume::id);
 }
 
 void add_with_parts(const model::VolumeGroup& group, const model::LogicalVolume& lv, Paths& paths) {
@@ -115,7 +114,7 @@ Status remove_stale_devices(GroupReader& reader, const model::VolumeGroup& group
       if (device.volume.lv_id == lv_id || is_part(device)) stale.push_back(device);
     for (std::size_t i = 0; i < stale.size(); ++i)
       for (const GroupDevice& device : all)
-        if (std::ranges::count(stale[i].below, device.listed.number) != 0 &&
+        if (std::ranges::contains(stale[i].below, device.listed.number) &&
             device.volume.lv_id != lv_id && !is_part(device) &&
             !has_volume(group, device.volume.lv_id))
           stale.push_back(device);
@@ -156,7 +155,7 @@ Status undo_thick_snapshot(GroupReader& reader, LvmExecutor& executor,
   const auto top =
       std::ranges::find(devices, devmapper::LvLayer{.lv_id = origin.id}, &GroupDevice::volume);
   const bool uses_layer = layer != devices.end() && top != devices.end() &&
-                          std::ranges::count(top->below, layer->listed.number) != 0;
+                          std::ranges::contains(top->below, layer->listed.number);
   // LVM fails to resume a device that has no live table yet, and then leaves the origin suspended.
   const model::LogicalVolume* const snapshot = group.find(name);
   const bool is_half_active = snapshot != nullptr && snapshot->origin == origin.name &&
@@ -168,7 +167,7 @@ Status undo_thick_snapshot(GroupReader& reader, LvmExecutor& executor,
   }));
   if (layer == devices.end()) return {};
   if (uses_layer) {
-    if (std::ranges::count(group.logical_volumes, origin.name, &model::LogicalVolume::origin) != 0)
+    if (std::ranges::contains(group.logical_volumes, origin.name, &model::LogicalVolume::origin))
       return {};
     RETURN_IF_ERROR(
         executor.run(refresh_command(executor.path(origin.name), origin).flushed_by_caller()));

@@ -76,8 +76,7 @@ Status Throttle::enforce(cgroup::IoMax& files, const std::string& id, Limited& v
 void Throttle::leave_former_cgroups() {
   if (cgroups_ == catalog_.io_cgroups) return;
   std::vector<std::string> former = std::exchange(cgroups_, catalog_.io_cgroups);
-  std::erase_if(former,
-                [this](const auto& path) { return std::ranges::count(cgroups_, path) != 0; });
+  std::erase_if(former, [this](const auto& path) { return std::ranges::contains(cgroups_, path); });
   cgroup::IoMax files{former};
   // An error means that the cgroup or the device is gone, and the limit with it.
   for (const auto& [id, volume] : volumes_) {

@@ -130,15 +130,11 @@ Result<Plan> checked(Plan plan) {
   return plan;
 }
 
-bool contains(std::span<const std::string> tags, std::string_view tag) {
-  return std::ranges::find(tags, tag) != tags.end();
-}
-
 Status check_request(const TagsRequest& request) {
   for (const auto* const tags : {&request.add, &request.remove})
     for (const std::string& tag : *tags) RETURN_IF_ERROR(model::check_mutable_tag(tag));
   for (const std::string& tag : request.add)
-    if (contains(request.remove, tag))
+    if (std::ranges::contains(request.remove, tag))
       return fail(Code::kInvalidArgument,
                   "tag \"{}\" is both in the tags to add and in the tags to remove", tag);
   for (const std::string& key : request.replace)
@@ -550,13 +546,13 @@ Result<Plan> plan_tags(const model::VolumeGroup& group, const model::ClassCatalo
   std::vector<std::string> removed;
   std::vector<std::string> after;
   for (const std::string& tag : lv.tags) {
-    const bool replaced =
-        contains(request.replace, model::private_key(tag)) && !contains(request.add, tag);
-    (replaced || contains(request.remove, tag) ? removed : after).push_back(tag);
+    const bool replaced = std::ranges::contains(request.replace, model::private_key(tag)) &&
+                          !std::ranges::contains(request.add, tag);
+    (replaced || std::ranges::contains(request.remove, tag) ? removed : after).push_back(tag);
   }
   std::vector<std::string> added;
   for (const std::string& tag : request.add) {
-    if (contains(after, tag)) continue;
+    if (std::ranges::contains(after, tag)) continue;
     RETURN_IF_ERROR(check_single(lv.name, after, tag));
     added.push_back(tag);
     after.push_back(tag);

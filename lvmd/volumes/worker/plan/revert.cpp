@@ -134,7 +134,7 @@ void add_copy(Plan& plan, const model::VolumeGroup& group, const model::LogicalV
 }  // namespace
 
 bool is_reverted(const model::LogicalVolume& lv, const RevertRequest& request) {
-  return std::ranges::count(lv.tags, reverted_tag(request)) != 0;
+  return std::ranges::contains(lv.tags, reverted_tag(request));
 }
 
 Result<Plan> plan_revert_attempt(const model::VolumeGroup& group,

@@ -252,7 +252,7 @@ void Recovery::undo_partial_activations(const model::VolumeGroup& group) {
   for (const std::string& name : names) {
     const model::LogicalVolume* const lv = group.find(name);
     if (lv == nullptr || lv->is_active()) continue;
-    const bool is_new = std::ranges::count(intents_.hidden(), name) != 0;
+    const bool is_new = std::ranges::contains(intents_.hidden(), name);
     if (const Status undone = executor_.undo_partial_activation(group, *lv, is_new); !undone)
       failures_[name] =
           fmt::format("cannot undo the incomplete activation of {}: {}. lvmd keeps trying",

@@ -55,8 +55,7 @@ TEST_CASE("TopoLVM's flags without effect are accepted and named [P-CLI-5]", "[s
   for (const char* const name :
        {"--profiling-bind-address", "-v", "--logtostderr", "--zap-log-level"}) {
     CAPTURE(name);
-    CHECK(std::ranges::find(parsed.options->ignored_flags, name) !=
-          parsed.options->ignored_flags.end());
+    CHECK(std::ranges::contains(parsed.options->ignored_flags, name));
   }
 }
 

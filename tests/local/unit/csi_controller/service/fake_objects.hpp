@@ -306,7 +306,7 @@ class FakeObjects final : public ObjectStore {
   api::LogicalVolume keep(api::LogicalVolume object) {
     object.resource_version = fmt::format("{}", ++versions_);
     object.has_finalizer =
-        std::ranges::count(object.finalizers, api::finalizer_of(object.key.group)) > 0;
+        std::ranges::contains(object.finalizers, api::finalizer_of(object.key.group));
     objects_[object.key.name] = object;
     if (!watch_is_late) feed_.put(object);
     return object;

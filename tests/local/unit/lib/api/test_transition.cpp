@@ -67,7 +67,7 @@ std::string_view name_or(std::optional<State> state, std::string_view absent) {
 // Empty: the rows have no such edge.
 std::string_view expected(std::string_view from, int number) {
   for (const Row& row : kRows)
-    if (row.number == number && std::ranges::count(row.from, from) > 0) return row.to;
+    if (row.number == number && std::ranges::contains(row.from, from)) return row.to;
   return {};
 }
 
@@ -114,8 +114,8 @@ TEST_CASE("every state has an incoming transition, and all but Failed an outgoin
           "[csi][lifecycle]") {
   for (const State state : kStates) {
     INFO(name_of(state));
-    CHECK(std::ranges::count(kEdges, std::optional{state}, &Edge::to) > 0);
-    CHECK((std::ranges::count(kEdges, std::optional{state}, &Edge::from) > 0) ==
+    CHECK(std::ranges::contains(kEdges, std::optional{state}, &Edge::to));
+    CHECK((std::ranges::contains(kEdges, std::optional{state}, &Edge::from)) ==
           (state != State::kFailed));
   }
 }

@@ -198,5 +198,5 @@ TEST_CASE("the arguments request a report of one group in bytes", "[metadata]") 
   const auto arguments = report_arguments("vg1");
   CHECK(arguments.front() == "fullreport");
   CHECK(arguments.back() == "vg1");
-  CHECK(std::ranges::find(arguments, "--nosuffix") != arguments.end());
+  CHECK(std::ranges::contains(arguments, "--nosuffix"));
 }

@@ -97,7 +97,7 @@ TEST_CASE("an idle mounter gets the next job", "[supervisor]") {
     mounters.reap();
     const auto now = children();
     REQUIRE(now.size() == 1);
-    CHECK(std::ranges::count(waiting, now.front()) == 0);
+    CHECK(!std::ranges::contains(waiting, now.front()));
   }
   SECTION("until lvmd stops") {
     mounters.stop_idle();

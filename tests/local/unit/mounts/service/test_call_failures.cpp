@@ -107,7 +107,7 @@ TEST_CASE("the number of failures is bounded, and the oldest one goes first", "[
     failures.record(std::to_string(i), CsiCall::kStage, busy(), kStart + std::chrono::seconds(i));
   const auto list = failures.list(kStart);
   CHECK(list.size() == CallFailures::kMaxFailures);
-  CHECK(std::ranges::count(list, "0", &CallFailures::Failure::volume) == 0);
+  CHECK(!std::ranges::contains(list, "0", &CallFailures::Failure::volume));
 }
 
 TEST_CASE("each change of the failures is reported", "[mount]") {

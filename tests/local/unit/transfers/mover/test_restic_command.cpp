@@ -24,10 +24,6 @@ struct ResticSetting {
   internal::MoverJob job = transfers::sample_job();
 };
 
-bool has(const std::vector<std::string>& strings, const std::string& string) {
-  return std::ranges::find(strings, string) != strings.end();
-}
-
 const SnapshotTags kTags{
     .backup_id = "a", .mode = v1::MODE_FILES, .fs_type = "ext4", .size_bytes = 4096};
 
@@ -75,12 +71,13 @@ TEST_CASE("each command gets repository and password as files", "[mover]") {
   REQUIRE(files);
   for (const CommandLine& line : all_of(ResticCommands{world.job, *files})) {
     CHECK(line.arguments.front() == "/restic");
-    CHECK(has(line.arguments, "--json"));
-    CHECK(has(line.arguments, "--repository-file=" + files->repository_file()));
-    CHECK(has(line.arguments, "--password-file=" + files->password_file()));
-    CHECK(has(line.arguments, "--cacert=" + files->certificate_file().value()));
-    CHECK(has(line.environment, "AWS_SHARED_CREDENTIALS_FILE=" + files->aws_file().value()));
-    CHECK(has(line.environment, "HOME=/nonexistent"));
+    CHECK(std::ranges::contains(line.arguments, "--json"));
+    CHECK(std::ranges::contains(line.arguments, "--repository-file=" + files->repository_file()));
+    CHECK(std::ranges::contains(line.arguments, "--password-file=" + files->password_file()));
+    CHECK(std::ranges::contains(line.arguments, "--cacert=" + files->certificate_file().value()));
+    CHECK(std::ranges::contains(line.environment,
+                                "AWS_SHARED_CREDENTIALS_FILE=" + files->aws_file().value()));
+    CHECK(std::ranges::contains(line.environment, "HOME=/nonexistent"));
   }
 }
 
@@ -91,10 +88,10 @@ TEST_CASE("temporary files are in memory, or in the cache without enough memory 
       SecretFiles::make("/repository", world.job.repository(), world.job.credentials());
   REQUIRE(files);
   for (const CommandLine& line : all_of(ResticCommands{world.job, *files}))
-    CHECK(has(line.environment, "TMPDIR=/cache"));
+    CHECK(std::ranges::contains(line.environment, "TMPDIR=/cache"));
   world.job.mutable_settings()->set_memory_limit_bytes(std::uint64_t{1} << 30U);
   for (const CommandLine& line : all_of(ResticCommands{world.job, *files}))
-    CHECK(has(line.environment, "TMPDIR=/tmp"));
+    CHECK(std::ranges::contains(line.environment, "TMPDIR=/tmp"));
 }
 
 TEST_CASE("all commands have the store's options, but one omits the region", "[mover]") {
@@ -106,8 +103,9 @@ TEST_CASE("all commands have the store's options, but one omits the region", "[m
   const ResticCommands commands{world.job, *files};
   const auto without = commands.list_locks_without_region().arguments;
   for (const CommandLine& line : all_of(commands)) {
-    CHECK(has(line.arguments, "--option=s3.connections=3"));
-    CHECK(has(line.arguments, "--option=s3.region=here") == (line.arguments != without));
+    CHECK(std::ranges::contains(line.arguments, "--option=s3.connections=3"));
+    CHECK(std::ranges::contains(line.arguments, "--option=s3.region=here") ==
+          (line.arguments != without));
   }
 }
 
@@ -131,9 +129,10 @@ TEST_CASE("restic does not choose the parent of a backup [P-XFER-8]", "[mover]")
       SecretFiles::make("/repository", world.job.repository(), world.job.credentials());
   REQUIRE(files);
   const ResticCommands commands{world.job, *files};
-  CHECK(has(commands.back_up_files(kTags).arguments, "--force"));
-  CHECK(has(commands.back_up_files(kTags, "1").arguments, "--parent=1"));
-  CHECK(has(commands.snapshots_of("a", "uuid").arguments, "--tag=lvmd.v1.origin=uuid"));
+  CHECK(std::ranges::contains(commands.back_up_files(kTags).arguments, "--force"));
+  CHECK(std::ranges::contains(commands.back_up_files(kTags, "1").arguments, "--parent=1"));
+  CHECK(std::ranges::contains(commands.snapshots_of("a", "uuid").arguments,
+                              "--tag=lvmd.v1.origin=uuid"));
 }
 
 TEST_CASE("a backup waits for locks, and queries take none [P-XFER-13]", "[mover]") {
@@ -145,10 +144,10 @@ TEST_CASE("a backup waits for locks, and queries take none [P-XFER-13]", "[mover
   for (const CommandLine& line :
        {commands.back_up_files(kTags), commands.back_up_blocks(kTags), commands.restore_files("1"),
         commands.forget({"1"}), commands.prune()})
-    CHECK(has(line.arguments, "--retry-lock=5m"));
+    CHECK(std::ranges::contains(line.arguments, "--retry-lock=5m"));
   for (const CommandLine& line :
        {commands.list_locks(), commands.snapshots_of("a"), commands.snapshot("1")})
-    CHECK(has(line.arguments, "--no-lock"));
+    CHECK(std::ranges::contains(line.arguments, "--no-lock"));
 }
 
 TEST_CASE("a restore omits trusted.* attributes if restic supports it [P-XFER-4]", "[mover]") {
@@ -157,9 +156,11 @@ TEST_CASE("a restore omits trusted.* attributes if restic supports it [P-XFER-4]
       SecretFiles::make("/repository", world.job.repository(), world.job.credentials());
   REQUIRE(files);
   const std::string exclusion = "--exclude-xattr=trusted.*";
-  CHECK_FALSE(has(ResticCommands{world.job, *files}.restore_files("1").arguments, exclusion));
+  CHECK_FALSE(std::ranges::contains(ResticCommands{world.job, *files}.restore_files("1").arguments,
+                                    exclusion));
   world.job.mutable_settings()->set_restic_excludes_xattrs(true);
-  CHECK(has(ResticCommands{world.job, *files}.restore_files("1").arguments, exclusion));
+  CHECK(std::ranges::contains(ResticCommands{world.job, *files}.restore_files("1").arguments,
+                              exclusion));
 }
 
 TEST_CASE("a deletion removes every snapshot before it frees any data [P-XFER-11]", "[mover]") {
@@ -168,6 +169,7 @@ TEST_CASE("a deletion removes every snapshot before it frees any data [P-XFER-11
       SecretFiles::make("/repository", world.job.repository(), world.job.credentials());
   REQUIRE(files);
   const CommandLine line = ResticCommands{world.job, *files}.forget({"1", "2"});
-  CHECK_FALSE(has(line.arguments, "--prune"));
-  for (const char* const argument : {"forget", "1", "2"}) CHECK(has(line.arguments, argument));
+  CHECK_FALSE(std::ranges::contains(line.arguments, "--prune"));
+  for (const char* const argument : {"forget", "1", "2"})
+    CHECK(std::ranges::contains(line.arguments, argument));
 }

@@ -35,7 +35,7 @@ model::VolumeGroup layered_group() {
 
 model::VolumeGroup without(model::VolumeGroup group, const Names& names) {
   std::erase_if(group.logical_volumes, [&](const model::LogicalVolume& lv) {
-    return std::ranges::find(names, lv.name) != names.end();
+    return std::ranges::contains(names, lv.name);
   });
   return group;
 }

@@ -130,7 +130,7 @@ struct BackupWorld {
   [[nodiscard]] Health health() const {
     return plan_pass(schedule, objects, {}).health["shop/data"];
   }
-  [[nodiscard]] bool has(const std::string& id) const { return std::ranges::count(store, id) != 0; }
+  [[nodiscard]] bool has(const std::string& id) const { return std::ranges::contains(store, id); }
 
  private:
   std::string new_id() { return fmt::format("{:08x}-uid", ++serial); }

@@ -333,7 +333,7 @@ class Year {
     const Health health = world_.health();
     CHECK(health.newest == objects.now);
     const auto has_object = [&](const std::string& id) {
-      return std::ranges::count(objects.volumes, id, &Volume::id) != 0;
+      return std::ranges::contains(objects.volumes, id, &Volume::id);
     };
     CHECK(health.unknown ==
           static_cast<std::size_t>(std::ranges::count_if(world_.store, std::not_fn(has_object))));
