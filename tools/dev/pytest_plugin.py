@@ -57,6 +57,7 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Col
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         item.user_properties.append(("case", case_name(item.nodeid)))
+        item.failfast = True  # unittest then ends a case when a subTest fails or times out
         if item.path.name.startswith("long_"):
             item.add_marker(pytest.mark.long)
         if isinstance(item, catch2.TestCase):

@@ -101,6 +101,13 @@ class Counting(PytestCase):
         self.assertIn("because", found["test_example.A.test_b"])
         self.assertIn("skipped: no need", found["test_example.A.test_c"].replace("Skipped: ", ""))
 
+    def test_a_failed_subtest_ends_its_case(self) -> None:
+        """Otherwise the case would go on after its timeout, without a limit."""
+        result = self.run_part("import os, unittest\nclass A(unittest.TestCase):\n  def test_a(self):\n"
+                               "    with self.subTest(): self.fail('because')\n    os._exit(0)\n")
+        self.assertEqual(result.passed, 0)
+        self.assertIn("because", self.problems(result)["test_example.A.test_a"])
+
     def test_what_cannot_run_is_a_failed_case(self) -> None:
         missing = parts.Runner(_Quiet()).run(Part("parts-example", ("tests/missing_*.py",)))
         self.assertIn("there is no tests/missing_*.py", missing.failures[0].problem)
