@@ -19,7 +19,7 @@ project(
   ],
 )
 
-# A cross compiler may be one release older, because conda-forge's for arm64 is (ADR 68).
+# A cross compiler may be one release older, because conda-forge's for arm64 is (ADR 69).
 oldest = {'gcc': meson.is_cross_build() ? '15' : '16', 'clang': '22'}
 cpp = meson.get_compiler('cpp')
 if cpp.version().version_compare('<' + oldest.get(cpp.get_id(), '0'))

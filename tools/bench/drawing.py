@@ -1,6 +1,5 @@
 """Draws the SVG plots of the numbers in a directory: `python3 -m
-tools.bench.drawing DIRECTORY`. Only this module needs matplotlib. It is a separate program, because
-Debian's matplotlib works only with Debian's Python."""
+tools.bench.drawing DIRECTORY`. Only this module needs matplotlib."""
 
 import sys
 from pathlib import Path

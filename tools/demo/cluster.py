@@ -209,6 +209,7 @@ class MoveStory(Story):
         _command("lvmctl", "retire-node", old, "--yes")
         subprocess.run([paths.INSTALL_TREE / "usr/bin/lvmctl", "retire-node", old, "--yes"], check=True,
                        env={"KUBECONFIG": str(plane.kubeconfig),
+                            "LD_LIBRARY_PATH": os.environ.get("LD_LIBRARY_PATH", ""),
                             "KUBECACHEDIR": str(plane.kubeconfig.with_name("kubectl-cache")),
                             "PATH": f"{plane.kubectl_program.parent}:{os.defpath}"})
         self._kubectl("get", "volumemoves")

@@ -19,7 +19,7 @@ def add_parser(commands: argparse._SubParsersAction[argparse.ArgumentParser]) ->
         "lint",
         help="check modules, format, names, links and evidence",
         description="Runs the suite lint, which needs no build. With --full also builds with clang "
-        "19 (warnings are errors), checks the libraries of installed programs, and runs clang-tidy "
+        "22 (warnings are errors), checks the libraries of installed programs, and runs clang-tidy "
         "on every source file. Files without findings are not checked again until they change.",
     )
     parser.add_argument("--full", action="store_true",

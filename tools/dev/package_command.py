@@ -5,6 +5,7 @@ import email.utils
 import hashlib
 import os
 import re
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
@@ -64,7 +65,7 @@ def make(progress: Progress, output: Path, number: str, work: Path = BUILD / "pa
     source, made = work / "source", work / "made"
     made.mkdir(parents=True)
     _copy_sources(source, number, time)
-    env = process.environment() | {"SOURCE_DATE_EPOCH": str(time), "CXX": "ccache g++"}
+    env = process.environment() | {"SOURCE_DATE_EPOCH": str(time), "CXX": shlex.join(_compiler(debian.HOST))}
     root, options = debian.HOST, []
     if architecture != debian.architecture():
         packages.ensure(architecture)
@@ -101,7 +102,8 @@ def cached(number: str) -> Path:
     names = git("ls-files", "--", ".", ":!tests", ":!tools", ":!*.md", ":!packaging/helm",
                 ":!packaging/kubernetes", ":!packaging/smoke-test")
     product = [ROOT / name for name in names.splitlines() if (ROOT / name).exists()]
-    return entry(CACHE / "packages", f"v{number}", digest(Path(__file__), ROOT / "tools/image/build.py", *product),
+    tools = [Path(__file__), *sorted(ROOT.glob("tools/image/*.py")), *sorted(ROOT.glob("tools/package/*.py"))]
+    return entry(CACHE / "packages", f"v{number}", digest(compiler.package().version, *tools, *product),
                  lambda place: make(Progress(), place, number))
 
 
@@ -132,11 +134,17 @@ def _copy_sources(source: Path, number: str, time: int) -> None:
         f" -- {maintainer}  {email.utils.formatdate(time).replace('-0000', '+0000')}\n")
 
 
+def _compiler(root: Path) -> list[str]:
+    """The assertions of libstdc++ name their headers, whose place must not get into a program."""
+    return ["ccache", compiler.command(root), "-fcanon-prefix-map",
+            f"-ffile-prefix-map={compiler.directory(root)}=gcc"]
+
+
 def _cross_environment(root: Path, work: Path) -> dict[str, str]:
     """Writes Meson's cross file into `work`."""
     triplet = debian.TRIPLETS[debian.architecture(root)]
     processor = triplet.partition("-")[0]
-    command = ["ccache", compiler.command(root), f"--sysroot={root}", f"-ffile-prefix-map={root}="]
+    command = [*_compiler(root), f"--sysroot={root}", f"-ffile-prefix-map={root}="]
     (work / "cross.ini").write_text(
         f"[binaries]\ncpp = {command}\nar = '{triplet}-ar'\nstrip = '{triplet}-strip'\n"
         f"pkgconfig = 'pkg-config'\n[properties]\nneeds_exe_wrapper = true\n"

@@ -20,6 +20,11 @@ def package(root: Path = debian.HOST) -> debian.Package:
     return debian.Package(PACKAGE, _ask(root, "-dumpfullversion"), debian.architecture(root), None)
 
 
+def directory(root: Path = debian.HOST) -> Path:
+    """The compiler's own directory, which has the headers of libstdc++."""
+    return Path(_ask(root, "-print-libgcc-file-name")).resolve().parent
+
+
 def library(name: str, root: Path = debian.HOST) -> Path:
     """The place on this host of one of LIBRARIES."""
     return Path(_ask(root, f"-print-file-name={name}")).resolve(strict=True)

@@ -14,6 +14,8 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 from pathlib import Path
 
+from tools.image import compiler
+
 from . import packages, process
 from .paths import BUILD, CACHE, INSTALL_TREE, ROOT
 from .progress import Progress
@@ -194,18 +196,17 @@ def _configure(variant: Variant, progress: Progress) -> None:
     ).stdout.splitlines()[0]
     # Meson applies the project's default options only to a new directory.
     defaults = re.findall(r"(?m)^    '\w+=.*',$", (ROOT / "meson.build").read_text(encoding="utf-8"))
-    text = "\n".join((str(ROOT), version, *variant.options, *defaults))
+    command = variant.compiler
+    if command != GCC.compiler:  # By itself, clang takes the C++ library of Debian's GCC.
+        command += f" --gcc-install-dir={compiler.directory()}"
+    text = "\n".join((str(ROOT), version, command, *variant.options, *defaults))
     key = hashlib.sha256(text.encode()).hexdigest()
     stamp = variant.directory / "dev-configuration"
     if stamp.exists() and stamp.read_text(encoding="utf-8") == key:
         return
     shutil.rmtree(variant.directory, ignore_errors=True)
     env = process.environment()
-    env["CXX"] = f"ccache {variant.compiler}" if shutil.which("ccache") else variant.compiler
-    if variant.compiler != GCC.compiler:
-        # By itself, clang takes the C++ library of Debian's GCC.
-        libgcc = subprocess.check_output([GCC.compiler, "-print-libgcc-file-name"], text=True)
-        env["CXX"] += f" --gcc-install-dir={Path(libgcc.strip()).parent.resolve()}"
+    env["CXX"] = f"ccache {command}" if shutil.which("ccache") else command
     process.logged(
         f"configuring for {version}",
         ["meson", "setup", variant.directory, *variant.options], progress,

@@ -252,7 +252,8 @@ def on_this_host(home: Path, *command: str | Path) -> str:
     """The VM has neither zsh nor fish, so they run here, without lvmd."""
     done = subprocess.run(
         command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, cwd=home,
-        env={"HOME": str(home), "PATH": f"{INSTALL_TREE}/usr/bin:{os.environ['PATH']}"})
+        env={"HOME": str(home), "PATH": f"{INSTALL_TREE}/usr/bin:{os.environ['PATH']}",
+             "LD_LIBRARY_PATH": os.environ.get("LD_LIBRARY_PATH", "")})
     assert done.returncode == 0, done.stdout
     return done.stdout
 

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from tools.dev import fresh_command, package_command, record
+from tools.image import compiler
 from tools.package import repositories
 from tools.testbed import packages, process
 from tools.testbed.errors import DevError
@@ -49,7 +50,7 @@ echo update_initramfs=no >/etc/initramfs-tools/update-initramfs.conf
 @functools.cache
 def directory() -> Path:
     """Builds it if the working tree has changed."""
-    return entry(_CACHE, "site", digest(record.current_commit()), _release) / "lvmd"
+    return entry(_CACHE, "site", digest(record.current_commit(), compiler.package().version), _release) / "lvmd"
 
 
 @functools.cache

@@ -10,6 +10,7 @@ from typing import Any
 from tests.kubernetes.cluster.support.recovery_case import OBJECTS, THIN_AT_ONCE, RecoveryCase
 from tests.kubernetes.support.backup_schedule import ACCOUNT, BackupSchedule
 from tests.kubernetes.support.online_snapshots import CLASS, NAMESPACE, SECRET, OnlineSnapshots
+from tools.image import compiler
 from tools.testbed import paths
 from tools.testbed.cluster import csi_controller, objects
 from tools.testbed.cluster.fixtures import say
@@ -80,11 +81,13 @@ class BackupStoreCase(RecoveryCase):
         folder.chmod(0o777)
         shutil.copy(paths.INSTALL_TREE / "usr/bin/lvmctl", folder / "program")
         shutil.copy(build("restic", paths.CACHE / "go", say), folder / "restic")
+        for name in compiler.LIBRARIES:
+            shutil.copy(compiler.library(name), folder / name)
         (folder / "lvmd.yaml").write_text(f"transfers: {{restic: {folder}/restic}}\n")
         output = subprocess.run(
             ["bash", "-ec", f'lvmctl() {{ ./program --config lvmd.yaml "$@"; }}\n{command}'],
             cwd=folder, env=_KEYS | variables | {"PATH": f"{folder}:{os.defpath}", "LOCATION": location,
-                                                   "HOME": str(folder)},
+                                                   "HOME": str(folder), "LD_LIBRARY_PATH": str(folder)},
             user=_NOBODY if os.geteuid() == 0 else None, stdout=subprocess.PIPE, text=True, check=True)
         for file in folder.glob("backups.yaml"):
             shutil.copy(file, self.directory)
