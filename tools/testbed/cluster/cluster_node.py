@@ -94,11 +94,19 @@ class ClusterNode:
         return DRIVER in [driver["name"] for driver in drivers or []]
 
     def kubelet_metrics(self) -> str:
-        """kubelet's page of metrics. The API server does not proxy requests to a loopback address."""
+        """kubelet's page of metrics. The API server does not proxy requests to a loopback address.
+        Waits for a kubelet that is starting."""
         self_signed = ssl.create_default_context()
         self_signed.check_hostname, self_signed.verify_mode = False, ssl.CERT_NONE
-        with urllib.request.urlopen(f"https://127.0.0.1:{self._port}/metrics", context=self_signed) as response:
-            return response.read().decode()
+        deadline = time.monotonic() + _READY_SECONDS
+        while True:
+            try:
+                with urllib.request.urlopen(f"https://127.0.0.1:{self._port}/metrics", context=self_signed) as page:
+                    return page.read().decode()
+            except OSError:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(0.5)
 
     def wait_until_ready(self) -> None:
         """Waits until the node is ready and kubelet has registered lvmd."""
