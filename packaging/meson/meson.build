@@ -7,6 +7,8 @@ add_project_arguments(
     '-Wold-style-cast',
     # Debian's Abseil includes <ciso646>, which has a #warning.
     '-Wno-cpp',
+    # ASSIGN_OR_RETURN and Catch2 use __COUNTER__.
+    '-Wno-c2y-extensions',
     '-Werror=switch-enum',
     '-Werror=unused-result',
     '-Werror=suggest-override',
