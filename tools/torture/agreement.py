@@ -129,9 +129,9 @@ def _devices(facts: Facts) -> Iterator[Finding]:
 
 def _processes(facts: Facts) -> Iterator[Finding]:
     """Expects one of each process, and for each group one worker and one observer. The
-    supervisor may also keep two idle mounters."""
+    supervisor may also keep three idle mounters."""
     idle = [process for process in facts.processes
-            if process.command.endswith("/lvmd-mounter") and process.state.startswith("S")][:2]
+            if process.command.endswith("/lvmd-mounter") and process.state.startswith("S")][:3]
     wanted = [*_SINGLE, *(f"{program} {group} " for program in _OF_A_GROUP for group in GROUPS)]
     counted: Counter[str] = Counter()
     commands = {process.pid: process.command for process in facts.processes}

@@ -24,8 +24,8 @@ inline constexpr std::size_t kMaxNewMounters = 16;
 inline constexpr std::size_t kMaxSlowMountersPerVolume = 4;
 // Protects the host from a server that invents volumes.
 inline constexpr std::size_t kMaxMounters = 512;
-// A starting pod needs two jobs for each volume: one stages it, and one publishes it.
-inline constexpr std::size_t kIdleMounters = 2;
+// A starting pod needs three jobs for a new volume: to format it, to stage it and to publish it.
+inline constexpr std::size_t kIdleMounters = 3;
 
 // Not thread-safe. The destructor stops the idle mounters. It leaves the busy ones running, because
 // a mount must not be interrupted.

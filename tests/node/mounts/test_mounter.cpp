@@ -97,14 +97,14 @@ TEST_CASE("a new job uses an idle mounter process", "[.][long]") {
   const std::string name = fixture.volume();
   const std::string other = fixture.volume();
   const auto waiting = [] {
-    // After a short job, such as the mount after mkfs, one of two mounters may be about to exit.
+    // After a short job, such as the mount after mkfs, one of the mounters may be about to exit.
     std::vector<int> pids;
-    const auto two_stay = [&] {
+    const auto three_stay = [&] {
       pids = pids_of("lvmd-mounter");
       std::this_thread::sleep_for(std::chrono::seconds{1});
-      return pids.size() == 2 && pids == pids_of("lvmd-mounter");
+      return pids.size() == 3 && pids == pids_of("lvmd-mounter");
     };
-    REQUIRE(eventually(two_stay, kStepLimit));
+    REQUIRE(eventually(three_stay, kStepLimit));
     return pids;
   };
   static_cast<void>(mounted(fixture.client(), request_for(name, "ext4")));

@@ -73,15 +73,17 @@ TEST_CASE("an idle mounter gets the next job", "[supervisor]") {
   mounters.refill();
   mounters.refill();
   const auto waiting = children();
-  REQUIRE(waiting.size() == 2);
+  REQUIRE(waiting.size() == 3);
   SECTION("and needs no new one") {
     const auto first = mounters.start(job);
     const auto second = mounters.start(job);
+    const auto third = mounters.start(job);
     REQUIRE(first);
     REQUIRE(second);
+    REQUIRE(third);
     CHECK(children() == waiting);
     mounters.refill();
-    CHECK(children().size() == 4);
+    CHECK(children().size() == 6);
   }
   SECTION("or to a new one if they were killed, before or after they are reaped") {
     const bool reaped = GENERATE(false, true);
