@@ -20,7 +20,7 @@ class NodeName final : public server::HealthSource {
       : configured_(std::move(configured)), health_(health) {}
   NodeName(const NodeName&) = delete;
   NodeName& operator=(const NodeName&) = delete;
-  virtual ~NodeName() = default;
+  ~NodeName() = default;
 
   // Reads the hostname again. Call it when kubelet starts to register the driver.
   void refresh();

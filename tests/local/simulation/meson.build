@@ -1,6 +1,7 @@
 # The search visits millions of states, so it needs the optimiser.
 simulation_options = ['optimization=2', 'debug=false']
-simulation_args = ['-Wno-missing-field-initializers']
+# Its arrays are indexed with int, which only clang reports.
+simulation_args = ['-Wno-missing-field-initializers', '-Wno-sign-conversion']
 simulation_deps = [controller_moves_dep, lvmctl_dep]
 simulation = static_library(
   'simulation',
