@@ -72,8 +72,7 @@ def make(progress: Progress, output: Path, number: str, work: Path = BUILD / "pa
         root = sysroot.ensure(architecture, progress)
         env |= _cross_environment(root, work)
         options = [f"--host-arch={architecture}", "--no-check-builddeps"]
-    env["LVMD_LIBRARIES"] = ":".join(
-        str(root / each / debian.TRIPLETS[architecture]) for each in ("usr/lib", "lib"))
+    env["LVMD_LIBRARIES"] = _library_path(root)
     modules = _add_third_party(source / "debian/third-party", root, progress)
     process.logged(f"building the Debian packages for {architecture}",
                    ["env", "--chdir", source, "dpkg-buildpackage", "--build=binary", "--no-sign", *options],
@@ -140,11 +139,18 @@ def _compiler(root: Path) -> list[str]:
             f"-ffile-prefix-map={compiler.directory(root)}=gcc"]
 
 
+def _library_path(root: Path) -> str:
+    triplet = debian.TRIPLETS[debian.architecture(root)]
+    return ":".join(str(root / each / triplet) for each in ("usr/lib", "lib"))
+
+
 def _cross_environment(root: Path, work: Path) -> dict[str, str]:
     """Writes Meson's cross file into `work`."""
     triplet = debian.TRIPLETS[debian.architecture(root)]
     processor = triplet.partition("-")[0]
-    command = [*_compiler(root), f"--sysroot={root}", f"-ffile-prefix-map={root}="]
+    # Only Debian's own linker knows where Debian has the libraries that other libraries need.
+    command = [*_compiler(root), f"--sysroot={root}", f"-ffile-prefix-map={root}=",
+               f"-Wl,-rpath-link,{_library_path(root)}"]
     (work / "cross.ini").write_text(
         f"[binaries]\ncpp = {command}\nar = '{triplet}-ar'\nstrip = '{triplet}-strip'\n"
         f"pkgconfig = 'pkg-config'\n[properties]\nneeds_exe_wrapper = true\n"
