@@ -142,30 +142,30 @@ bool execute(Remedy remedy, Cluster& state, int i, Violation violation) {
 
 }  // namespace
 
-void add_kubernetes_events(const Adder& add, int i) {
+void add_kubernetes_events(const Adder& add, int claim) {
   const auto event = [&](Kind kind, std::string_view name, const auto& change) {
-    add(kind, name, i, [&](Cluster& next, Violation violation) {
-      return change(next.objects.claims[i], next.volumes[i], violation);
+    add(kind, name, claim, [&](Cluster& next, Violation violation) {
+      return change(next.objects.claims[claim], next.volumes[claim], violation);
     });
   };
-  const ClaimObjects& now = add.now.objects.claims[i];
-  const Pod pod = add.now.volumes[i].pod;
+  const ClaimObjects& now = add.now.objects.claims[claim];
+  const Pod pod = add.now.volumes[claim].pod;
   // A pod that waits for a sealed volume stays, until somebody deletes it or its claim.
   const bool may_start =
-      add.now.volumes[i].source.is_writable() && now.volume.handle == End::kSource;
+      add.now.volumes[claim].source.is_writable() && now.volume.handle == End::kSource;
   if (pod != Pod::kNone && (pod != Pod::kWaitingForSource || may_start || !has_claim(now)))
     event(Kind::kProgress, "the pod stops", [](auto&, ClaimVolumes& own, Violation) {
       own.pod = Pod::kNone;
       return true;
     });
-  if (pod == Pod::kOnSource && add.now.volumes[i].writes == 0 && !add.now.is_source_down)
+  if (pod == Pod::kOnSource && add.now.volumes[claim].writes == 0 && !add.now.is_source_down)
     event(Kind::kChance, "the pod writes", [](auto&, ClaimVolumes& own, Violation) {
       write(own, own.source);
       return own.source.is_readable();
     });
-  if (now.volume.handle == End::kTarget && !add.now.volumes[i].has_written_on_target)
-    add(Kind::kChance, "the pod starts on the new node", i,
-        [&](Cluster& next, Violation) { return start_pod(next, i); });
+  if (now.volume.handle == End::kTarget && !add.now.volumes[claim].has_written_on_target)
+    add(Kind::kChance, "the pod starts on the new node", claim,
+        [&](Cluster& next, Violation) { return start_pod(next, claim); });
   if (now.volume.handle != End::kNone && now.claim <= ClaimState::kTerminating)
     event(Kind::kProgress, "Kubernetes binds", [](ClaimObjects& objects, auto&, Violation) {
       if (objects.volume.is_bound && objects.is_annotated && objects.claim == ClaimState::kLost)

@@ -199,6 +199,19 @@ const char* check_removal(const Volume& removed, const Volume& other, bool is_co
   return is_older ? nullptr : "3: the newest copy is removed without an order that names it";
 }
 
+// Returns false if lvmd refuses to remove the volume of the object.
+bool remove_volume(ClaimVolumes& own, const Object& object, bool is_source, Violation violation) {
+  Volume& volume = is_source ? own.source : own.target;
+  if (!volume.exists || volume.disk == Disk::kGone || object.is_stray) return true;
+  const char* const broken = check_removal(volume, is_source ? own.target : own.source,
+                                           is_source ? own.may_lose_source : own.may_lose_target);
+  const bool is_open =
+      is_source ? own.pod == Pod::kOnSource : own.pod == Pod::kOnTarget || own.round.is_running;
+  if (is_open || !volume.remove(object.is_spare && !object.may_be_destroyed)) return false;
+  if (!object.may_be_destroyed) violation = broken;
+  return true;
+}
+
 // The rules of reconciler/volumes/plan.cpp for a deleted object.
 void add_removal(const Adder& add, int i, End end) {
   const bool is_source = end == End::kSource;
@@ -208,16 +221,7 @@ void add_removal(const Adder& add, int i, End end) {
   add(Kind::kProgress, is_source ? "the source is removed" : "the target is removed", i,
       [&](Cluster& next, Violation violation) {
         ClaimVolumes& own = next.volumes[i];
-        Volume& volume = is_source ? own.source : own.target;
-        if (volume.exists && volume.disk != Disk::kGone && !now.is_stray) {
-          const char* const broken =
-              check_removal(volume, is_source ? own.target : own.source,
-                            is_source ? own.may_lose_source : own.may_lose_target);
-          const bool is_open = is_source ? own.pod == Pod::kOnSource
-                                         : own.pod == Pod::kOnTarget || own.round.is_running;
-          if (is_open || !volume.remove(now.is_spare && !now.may_be_destroyed)) return false;
-          if (!now.may_be_destroyed) violation = broken;
-        }
+        if (!remove_volume(own, now, is_source, violation)) return false;
         // A later object of this name has another UID.
         ClaimObjects& objects = next.objects.claims[i];
         (is_source ? objects.source : objects.target) = {.is_stray = !is_source};

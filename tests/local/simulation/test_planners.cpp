@@ -253,7 +253,7 @@ TEST_CASE("a target refuses a round that does not follow its checkpoint [P-MOVE-
 
 TEST_CASE("a repeated lvmctl move compares the whole copy again [P-MOVE-5]") {
   constexpr std::uint64_t kSize = 8;
-  v1::MoveState source = state_of({.exists = true, .is_sealed = true, .snapshots = 0b1});
+  const v1::MoveState source = state_of({.exists = true, .is_sealed = true, .snapshots = 0b1});
   v1::Checkpoint at = to_proto({.has_rounds = true, .base = 1});
   SECTION("between rounds") {}
   SECTION("during the check of the last round") {

@@ -174,7 +174,8 @@ class DatalessPool {
 TEST_CASE(
     "the mappings of thin volumes are those of thin_dump and thin_delta [P-XFER-28] [P-MOVE-1]",
     "[.][long]") {
-  std::mt19937_64 random{1};  // NOLINT(cert-msc32-c,cert-msc51-cpp): a failure must be repeatable
+  // NOLINTNEXTLINE(bugprone-random-generator-seed,cert-msc*): a failure must be repeatable
+  std::mt19937_64 random{1};
   DatalessPool pool;
   pool.start();
   pool.create(0);

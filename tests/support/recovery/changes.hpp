@@ -39,7 +39,8 @@ struct Change {
 inline std::vector<Change> all_changes() {
   using Group = model::VolumeGroup;
   const auto size = [](std::uint64_t mib) { return model::Bytes{mib << 20U}; };
-  const auto with = [](auto planner, auto request, model::ClassCatalog classes = two_classes()) {
+  const auto with = [](auto planner, const auto& request,
+                       const model::ClassCatalog& classes = two_classes()) {
     return [=](const Group& group) { return planner(group, classes, request); };
   };
   const auto undelete = [](const Group& group) {

@@ -37,10 +37,10 @@ enum class Kind : std::uint8_t {
 
 template <typename State>
 struct Event {
-  Kind kind;
+  Kind kind{};
   std::string_view name;
   // The index of the claim, or -1.
-  int claim;
+  int claim = -1;
   State next;
   // The invariant that the event breaks, or null.
   const char* violation = nullptr;
@@ -223,12 +223,11 @@ class Run {
 
   // Returns false if the event cannot happen now.
   bool take(std::string_view text) {
-    for (const Event<State>& event : events())
-      if (event.text() == text) {
-        take(event);
-        return true;
-      }
-    return false;
+    const auto& possible = events();
+    const auto found = std::ranges::find(possible, text, &Event<State>::text);
+    if (found == possible.end()) return false;
+    take(*found);
+    return true;
   }
 
   // Goes on without faults until `is_there` holds, or no event up to the kind `last` is left.

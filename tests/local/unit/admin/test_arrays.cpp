@@ -186,7 +186,7 @@ TEST_CASE("no plan takes the last copy, or erases a disk before it is dispensabl
           "[admin]") {
   constexpr std::array kStates{kInSync, kRebuilding, kSpare, kFailed, kMissing, kRemoved};
   int plans = 0;
-  for (std::size_t digits = 0; digits < 6 * 6 * 6 * 8; ++digits) {
+  for (std::size_t digits = 0; digits < 6UZ * 6 * 6 * 8; ++digits) {
     const bool replaces = (digits & 1U) != 0;
     const bool force = (digits & 2U) != 0;
     const std::size_t states = digits / 8;

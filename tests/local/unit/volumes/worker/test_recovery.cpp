@@ -13,11 +13,13 @@ namespace lvmd::volumes::worker::test::crashes {
 namespace {
 
 struct Events final : WorkerEventSink {
-  void step_started(std::string_view, std::optional<std::chrono::seconds>) override {}
+  void step_started(std::string_view /*what*/,
+                    std::optional<std::chrono::seconds> /*limit*/) override {}
   void step_ended() override {}
-  void hidden_changed(const std::vector<std::string>&) override {}
+  void hidden_changed(const std::vector<std::string>& /*volumes*/) override {}
   void warnings_changed(const std::vector<std::string>& now) override { warnings = now; }
-  void erasure_changed(const std::string&, std::uint64_t, std::uint64_t) override {}
+  void erasure_changed(const std::string& /*text*/, std::uint64_t /*remaining_bytes*/,
+                       std::uint64_t /*failures*/) override {}
 
   std::vector<std::string> warnings;
 };
