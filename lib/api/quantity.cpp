@@ -147,7 +147,7 @@ Result<Quantity> parse_wanted_size(std::string_view text) {
   if (size->value > kMaxInt64 - kBlockSize + 1)
     return fail(Code::kInvalidArgument,
                 "spec.size \"{}\" is too large: the maximum is 2^63 - {} bytes", text, kBlockSize);
-  return Quantity{(size->value + kBlockSize - 1) / kBlockSize * kBlockSize};
+  return Quantity{(size->value + (kBlockSize - 1)) / kBlockSize * kBlockSize};
 }
 
 std::string format_quantity(Quantity bytes) {
