@@ -12,6 +12,8 @@ from tools.image import compiler, debian, sbom
 _LINKED_IN = (
     "libabsl-dev", "libc-ares-dev", "libcli11-dev", "libfmt-dev", "libgrpc++-dev", "libgrpc-dev",
     "libprotobuf-dev", "libre2-dev", "libyaml-cpp-dev", "nlohmann-json3-dev")
+GO_LICENCE = "src/vendor/golang.org/x/net/LICENSE"
+"""A copy of Go's licence in GOROOT. The Go from PyPI lacks the original."""
 _PRIVATE_LIBRARY = "libprometheus-cpp-core1.0"
 
 
@@ -42,7 +44,7 @@ def licences(modules: Sequence[GoModule], module_cache: Path, go_root: Path, roo
              for name in (*_LINKED_IN, _PRIVATE_LIBRARY)]
     # The licence of the runtime libraries is the same in Debian's GCC.
     files.append((compiler.PACKAGE, root / "usr/share/doc/gcc-12-base/copyright"))
-    files.append(("Go", go_root / "LICENSE"))
+    files.append(("Go", go_root / GO_LICENCE))
     for module in modules:
         found = module.licences(module_cache)
         if not found:

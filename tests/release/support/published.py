@@ -14,9 +14,10 @@ import pytest
 
 from tools.dev import fresh_command, package_command, record
 from tools.image import compiler
-from tools.package import repositories
+from tools.package import contents, repositories
 from tools.testbed import packages, process
 from tools.testbed.errors import DevError
+from tools.testbed.go.build import find_go
 from tools.testbed.paths import CACHE
 from tools.testbed.progress import Progress
 from tools.testbed.vm import Machine
@@ -30,6 +31,7 @@ TIMEOUT = pytest.mark.timeout(3 * 60 * 60)
 """The first case of a run builds three sets of packages."""
 _CACHE = CACHE / "release"
 _RELEASE_PREVIOUS = f"""
+export PATH=/usr/local/go/bin:$PATH
 ./dev setup --group release
 gpg --batch --passphrase= --quick-generate-key test rsa3072 sign never
 ./dev release --url {URL} --key test --output /root/site --architecture=amd64
@@ -107,8 +109,11 @@ def _release(place: Path) -> None:
 
 
 def _build_previous(place: Path) -> None:
-    """That version needs a Debian without a newer compiler."""
+    """That version needs a Debian without a newer GCC, and a Go with its licence file."""
+    go_root = subprocess.check_output([find_go(CACHE / "go"), "env", "GOROOT"], text=True).strip()
     with fresh_command.new_root(Progress(), "bookworm") as root:
+        go = shutil.copytree(go_root, root / "usr/local/go")
+        shutil.copy(go / contents.GO_LICENCE, go)
         if fresh_command.run_inside(root, _PREVIOUS_COMMIT, ["sh", "-ec", _RELEASE_PREVIOUS]) != 0:
             raise DevError(f"the release {PREVIOUS} could not be made")
         shutil.copytree(root / "root/site", place / "lvmd")
