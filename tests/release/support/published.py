@@ -33,6 +33,7 @@ _CACHE = CACHE / "release"
 _RELEASE_PREVIOUS = f"""
 export PATH=/usr/local/go/bin:$PATH
 ./dev setup --group release
+apt-get install --yes --quiet --no-install-recommends build-essential
 gpg --batch --passphrase= --quick-generate-key test rsa3072 sign never
 ./dev release --url {URL} --key test --output /root/site --architecture=amd64
 """
