@@ -102,6 +102,9 @@ def keyring(*names: str) -> Iterator[None]:
 def _release(place: Path) -> None:
     site = place / "lvmd"
     shutil.copytree(entry(_CACHE, "previous", _PREVIOUS_COMMIT, _build_previous) / "lvmd", site)
+    # The key that signed the previous version is gone.
+    for signed in site.glob("SHA256SUMS*"):
+        signed.unlink()
     with keyring("test"):
         repositories.checksums(site, "test")
         process.logged(f"making the release {VERSION}",
