@@ -276,8 +276,9 @@ void check_volume(Report& report, const v1::VolumeStatus& volume) {
   const std::string& name = volume.name();
   if (is_temporary(volume))
     report.warn(
-        name + " is a temporary snapshot of `lvmctl backup`",
-        fmt::format("if lvmd does not remove it after that command, run `lvmctl remove {}`", name));
+        name + " is a temporary snapshot of a backup or a move",
+        fmt::format("if lvmd does not remove it when that has ended, run `lvmctl remove {}`",
+                    name));
   if (!volume.thin_pool().empty() && is_ext4_in_fstab(volume))
     report.warn(
         fmt::format("/etc/fstab mounts the thin volume {} without lvmd, so a boot after a "
@@ -327,7 +328,9 @@ std::string check_daemon(Report& report, const GlobalOptions& global) {
     for (const v1::VolumeStatus& volume : each.volumes()) check_volume(report, volume);
   }
   if (const std::string users = describe_feature_users(*node); !users.empty())
-    report.inform("these volumes prevent a downgrade or a return to TopoLVM: " + users);
+    report.inform(
+        "these volumes prevent a return to TopoLVM, or to an lvmd without their features: " +
+        users);
   return fmt::format("version {} is running and healthy", node->version());
 }
 
