@@ -19,6 +19,7 @@
 #include "lvmd/admin/plan/storage_plan.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
 #include "lvmd/lvm/state/arrays.hpp"
+#include "lvmd/lvm/state/device_probe.hpp"
 #include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/lvm/state/vg_discovery.hpp"
@@ -70,6 +71,19 @@ Result<std::set<std::string>> signatures_of(const std::string& path) {
   std::istringstream lines{text};
   for (std::string type; lines >> type;) types.insert(type);
   return types;
+}
+
+// Returns the UUID, without dashes, of the md array whose superblock is on the disk. Returns "" if
+// the disk has none or cannot be read.
+std::string array_id_on(const std::string& path) {
+  std::istringstream words{
+      cli::query({"wipefs", "--no-act", "--noheadings", "--output=TYPE,UUID", path}).value_or("")};
+  for (std::string word; words >> word;)
+    if (word == "linux_raid_member" && words >> word) {
+      std::erase(word, '-');
+      return word;
+    }
+  return "";
 }
 
 int sector_bytes_of(const std::filesystem::path& directory) {
@@ -285,6 +299,12 @@ class StateReader {
     }
   }
 
+  [[nodiscard]] bool hangs(const state::HostDevice& device) const {
+    return std::ranges::any_of(host_.unresponsive, [&device](const std::string& name) {
+      return std::ranges::contains(state::paths_of(name), device.node);
+    });
+  }
+
   // The record of a PV has udev's link with the UUID of its array.
   void add_stopped_array(const RecordedPv& record) {
     constexpr std::string_view kLink = "/dev/disk/by-id/md-uuid-";
@@ -294,9 +314,14 @@ class StateReader {
       if (!path.starts_with(kLink)) continue;
       std::erase(path, ':');
       std::vector<std::string>& members = state_.stopped_arrays[record.id];
+      const auto is_this_array = [&path](const std::string& id) {
+        return !id.empty() && path.contains(id);
+      };
+      // udev remembers a member that cannot be read now. But it misses a superblock that mdadm
+      // writes while udev handles an earlier event of the disk, so only the disk can rule one out.
       for (const state::HostDevice& device : host_.devices)
-        if (const std::string id = state::identify_disk(device.node).array_id;
-            !id.empty() && path.contains(id))
+        if (is_this_array(state::identify_disk(device.node).array_id) ||
+            (!hangs(device) && is_this_array(array_id_on(device.node))))
           members.push_back(device.node);
     }
   }

@@ -150,7 +150,8 @@ def test_the_disks_of_a_split_mirror_appear_in_either_order(first: int) -> None:
 
 def test_a_stale_disk_beside_another_pv_exposes_no_data() -> None:
     """It has the data of two removed volumes, and a new one has the extents of the first. Before
-    that, a stopped array is not given up. [P-DISK-6, P-DISK-13]"""
+    that, a stopped array is not given up, although udev has missed the superblock of its member.
+    [P-DISK-6, P-DISK-13]"""
     with disk_host(4, "--mirror --pool-size 0") as host:
         second = host.shell(f"echo /dev/$(ls /sys/block/$(basename $(realpath {DISKS[2]}))/holders)")
         host.shell(f"lvcreate -qy -an -Zn -n first -l 100%PVS vg $(pvs --noheadings -o pv_name | grep -v {second})")
@@ -166,6 +167,7 @@ def test_a_stale_disk_beside_another_pv_exposes_no_data() -> None:
         host.ctl("create new 8Mi")
         host.await_status("data3) is missing")
         host.shell(f"{STOP}; vgchange -an vg && udevadm settle && mdadm --stop {second}")
+        host.shell(f"udevadm settle; sed -i /^E:ID_FS_/d /run/udev/data/b$(stat -Lc %Hr:%Lr {DISKS[2]})")
         host.refuses(f"disk replace {second} {DISKS[4]} --yes", FAILED, "may still be on")
         assert "wipefs" not in host.refuses(f"setup --mirror --disk {DISKS[2]} --disk {DISKS[4]} --yes", FAILED).errors
         host.pull(DISKS[2])
