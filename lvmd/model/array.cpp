@@ -129,7 +129,8 @@ class ArrayExamination {
         add(ArrayHealth::kDegraded,
             "array {0} is degraded, so another failure may destroy the data: disk {1} {2}. Run "
             "`lvmctl disk replace {3} NEW_DISK`, or `lvmctl disk reattach {3}` if it works again",
-            array.device, member.label(), is_missing ? "is missing" : "has failed", member.name());
+            array.device, member.label(),
+            is_missing || member.is_detached() ? "is missing" : "has failed", member.name());
     }
     if (!is_complete && rebuilding.empty() && findings_.size() == before)
       add(ArrayHealth::kDegraded,

@@ -206,6 +206,7 @@ def test_a_disk_returns_while_md_lists_its_former_name() -> None:
         host.shell("ln -s /dev/null /etc/udev/rules.d/64-md-raid-assembly.rules && udevadm control --reload")
         host.pull(DISKS[1])
         write(host, "first")
+        assert "data1) is missing" in host.await_status("is degraded")
         host.attach(DISKS[1])
         host.shell("udevadm settle; grep '(F)' /proc/mdstat")
         host.change(host.advice("lvmctl disk reattach"))

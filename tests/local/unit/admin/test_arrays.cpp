@@ -40,6 +40,8 @@ Result<Steps> replace_a(const TestHost& host, const std::string& new_disk = "/de
 TEST_CASE("an array is healthy only with all its copies [P-COND-7]", "[admin]") {
   model::ArrayMember silent = member("a");
   silent.responds = false;
+  model::ArrayMember detached = member("a", kFailed);
+  detached.size = {};
   model::ArrayMember partition = member("c");
   partition.drives = {"b"};
   const std::vector<std::tuple<std::vector<model::ArrayMember>, ArrayHealth, std::string>> cases{
@@ -48,6 +50,7 @@ TEST_CASE("an array is healthy only with all its copies [P-COND-7]", "[admin]") 
       {{member("a", kFailed), member("b")}, ArrayHealth::kDegraded, "serial-a) has failed"},
       {{silent, member("b")}, ArrayHealth::kDegraded, "serial-a) has failed"},
       {{member("a", kMissing), member("b")}, ArrayHealth::kDegraded, "serial-a) is missing"},
+      {{detached, member("b")}, ArrayHealth::kDegraded, "serial-a) is missing"},
       {{member("b")}, ArrayHealth::kDegraded, "setup --mirror --disk"},
       {{member("b"), member("c", kSpare)}, ArrayHealth::kDegraded, "serial-b"},
       {{member("a", kMissing), member("b"), member("c", kRebuilding)},
