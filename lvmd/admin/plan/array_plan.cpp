@@ -199,11 +199,15 @@ Status check_new_member(const Array& array, const Disk& disk, const std::string&
               disk.size.value, array.device, needed.value);
 }
 
+Action announce_member(const std::string& node) {
+  return action::Run{{"udevadm", "trigger", "--action=change", node}, /*may_fail=*/true};
+}
+
 Step add_member_step(const Array& array, const std::string& node, const std::string& label) {
-  return {
-      "add-member " + node,
-      fmt::format("Add {} to array {}, which overwrites it", label, array.device),
-      {action::ClearDisk{node}, action::Run{{"mdadm", "--manage", array.device, "--add", node}}}};
+  return {"add-member " + node,
+          fmt::format("Add {} to array {}, which overwrites it", label, array.device),
+          {action::ClearDisk{node}, action::Run{{"mdadm", "--manage", array.device, "--add", node}},
+           announce_member(node)}};
 }
 
 Step wait_step(const std::set<std::string>& array_ids) {

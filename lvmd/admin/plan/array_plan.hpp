@@ -30,6 +30,11 @@ struct MemberId {
 [[nodiscard]] Status check_new_member(const model::Array& array, const Disk& disk,
                                       const std::string& path, const model::ArrayMember* leaving);
 
+// Makes udev read a disk to which mdadm has just written a superblock. udev misses that write while
+// it handles an earlier event of the disk. mdadm's rules, which remove a member whose disk has
+// left, and lvmd-admin's search for former members both rely on what udev has read.
+[[nodiscard]] Action announce_member(const std::string& node);
+
 // Adds the disk with the device node `node` to the array, which overwrites it. `label` is the name
 // that the user has given for it.
 [[nodiscard]] Step add_member_step(const model::Array& array, const std::string& node,

@@ -167,6 +167,7 @@ class MirrorPlanner {
     command.insert(command.end(), nodes.begin(), nodes.end());
     if (members.size() == 1) command.emplace_back("missing");
     actions.emplace_back(action::Run{command});
+    for (const std::string& node : nodes) actions.push_back(announce_member(node));
     actions.emplace_back(action::Run{{"udevadm", "settle"}, /*may_fail=*/true});
     plan_.steps.push_back(
         {fmt::format("create-array {}", fmt::join(nodes, " ")),

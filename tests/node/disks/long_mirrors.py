@@ -199,6 +199,19 @@ def test_a_replacement_interrupts_a_scrub_and_outlives_both_old_disks() -> None:
         assert host.checksum("data") == checksum
 
 
+def test_a_slow_udev_learns_of_each_new_member() -> None:
+    """udev does not notice a write to a disk while it handles an event of that disk. [P-DISK-1,
+    P-DISK-12]"""
+    with disk_host(0, _MIRROR) as host:
+        host.write("/etc/udev/rules.d/99-slow.rules", 'KERNEL=="vd[b-d]", ACTION=="change", RUN+="/bin/sleep 5"\n')
+        host.shell("udevadm control --reload")
+        host.change(f"setup --volume-group vg {_MIRROR} --disk {DISKS[0]} --disk {DISKS[1]}")
+        host.change(f"disk replace data0 {DISKS[2]}")
+        host.shell(f"udevadm settle; cmp -n {MIRROR_DISK_BYTES} /dev/zero {DISKS[0]}")
+        for disk in DISKS[1:3]:
+            assert "ID_FS_TYPE=linux_raid_member" in host.shell(f"udevadm info {disk}")
+
+
 def test_a_disk_returns_while_md_lists_its_former_name() -> None:
     """udev does not always remove a member whose disk has left. [P-DISK-13]"""
     with disk_host(2, _MIRROR) as host:
