@@ -21,8 +21,12 @@ inline constexpr std::string_view kMismatchTag = "lvmctl-mismatch=";
   return pv_id.substr(0, 6);
 }
 
+// udev's link to an md array continues with the UUID of the array.
+inline constexpr std::string_view kArrayLinkPrefix = "/dev/disk/by-id/md-uuid-";
+
 // Has a file for each PV that the group has ever had, named by its UUID. The first line is the
-// serial number, and the others are the last known paths. Nothing else identifies a dead disk.
+// serial number. The others are the last known paths, and the links of the md arrays below the PV.
+// Nothing else identifies a dead disk.
 [[nodiscard]] inline std::filesystem::path disk_records(std::string_view volume_group) {
   return std::filesystem::path{kStateDirectory} / "disks" / volume_group;
 }

@@ -19,7 +19,6 @@
 #include "lvmd/admin/plan/storage_plan.hpp"
 #include "lvmd/filesystem/mount_table/users.hpp"
 #include "lvmd/lvm/state/arrays.hpp"
-#include "lvmd/lvm/state/device_probe.hpp"
 #include "lvmd/lvm/state/disk_identity.hpp"
 #include "lvmd/lvm/state/hidden_devices.hpp"
 #include "lvmd/lvm/state/vg_discovery.hpp"
@@ -299,31 +298,25 @@ class StateReader {
     }
   }
 
-  [[nodiscard]] bool hangs(const state::HostDevice& device) const {
-    return std::ranges::any_of(host_.unresponsive, [&device](const std::string& name) {
-      return std::ranges::contains(state::paths_of(name), device.node);
-    });
-  }
-
-  // The record of a PV has udev's link with the UUID of its array.
   void add_stopped_array(const RecordedPv& record) {
-    constexpr std::string_view kLink = "/dev/disk/by-id/md-uuid-";
     const model::PhysicalVolume* const pv = state_.find_pv(record.id);
     if (pv == nullptr || !pv->paths.empty()) return;
-    for (std::string path : record.paths) {
-      if (!path.starts_with(kLink)) continue;
-      std::erase(path, ':');
-      std::vector<std::string>& members = state_.stopped_arrays[record.id];
-      const auto is_this_array = [&path](const std::string& id) {
-        return !id.empty() && path.contains(id);
-      };
-      // udev remembers a member that cannot be read now. But it misses a superblock that mdadm
-      // writes while udev handles an earlier event of the disk, so only the disk can rule one out.
-      for (const state::HostDevice& device : host_.devices)
-        if (is_this_array(state::identify_disk(device.node).array_id) ||
-            (!hangs(device) && is_this_array(array_id_on(device.node))))
-          members.push_back(device.node);
-    }
+    std::string links;
+    for (const std::string& path : record.paths)
+      if (path.starts_with(kArrayLinkPrefix)) links += path;
+    if (links.empty()) return;
+    std::erase(links, ':');
+    const auto is_below_pv = [&links](const std::string& array_id) {
+      return !array_id.empty() && links.contains(array_id);
+    };
+    std::vector<std::string>& members = state_.stopped_arrays[record.id];
+    // udev remembers a member that has read errors now. But it misses a superblock that mdadm
+    // writes while udev handles an earlier event of the disk, so only the disk can rule one out.
+    for (const state::HostDevice& device : host_.devices)
+      if (is_below_pv(state::identify_disk(device.node).array_id) ||
+          is_below_pv(array_id_on(device.node)))
+        members.push_back(device.node);
+    for (const std::string& name : host_.unresponsive) members.push_back("/dev/" + name);
   }
 
   Status read_layout() {

@@ -23,7 +23,7 @@ Status check_unused(const GroupState& state, const std::string& path, const Disk
     return refuse_disk(path, "belongs to volume group " + disk.group,
                        state.exists ? "" : ", or use that group with --volume-group " + disk.group);
   for (const auto& [pv, members] : state.stopped_arrays)
-    if (disk.has(members))
+    if (std::ranges::contains(members, disk.node))
       return refuse_disk(
           path,
           fmt::format("has data of volume group {}, in an md array that does not run", state.name),

@@ -106,7 +106,8 @@ struct GroupState {
   std::map<std::string, Disk> disks{};
   // By the id of the member.
   std::map<std::string, FormerMember> former_members{};
-  // By the id of a missing PV that was an md array: the attached disks that have its superblock.
+  // By the id of a missing PV that was on an md array: the attached disks that have its superblock,
+  // and those that hang and so may have it.
   std::map<std::string, std::vector<std::string>> stopped_arrays{};
   LoopFile loop{};
   bool has_mdadm = false;

@@ -36,7 +36,12 @@ Status record_disks(const model::VolumeGroup& group) {
   for (const model::PhysicalVolume& pv : group.physical_volumes) {
     if (pv.missing) continue;
     const DiskIdentity disk = identify_disk(pv.device);
-    const std::string text = fmt::format("{}\n{}\n", disk.serial, fmt::join(disk.paths, "\n"));
+    std::vector<std::string> paths = disk.paths;
+    for (const model::Array& array : pv.arrays)
+      for (const std::string& link : identify_disk(array.device).paths)
+        if (link.starts_with(kArrayLinkPrefix) && !std::ranges::contains(paths, link))
+          paths.push_back(link);
+    const std::string text = fmt::format("{}\n{}\n", disk.serial, fmt::join(paths, "\n"));
     const std::string known = read_text(directory / pv.id);
     // udev knows nothing about a disk that is just leaving or arriving.
     if (text == known || (!known.empty() && disk.paths.size() == 1)) continue;

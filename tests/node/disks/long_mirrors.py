@@ -182,6 +182,37 @@ def test_a_stale_disk_beside_another_pv_exposes_no_data() -> None:
         host.shell("! grep secret /dev/vg/later")
 
 
+@contextmanager
+def stopped_array(pv: str) -> Iterator[DiskHost]:
+    """The group has a second PV. `pv` is /dev/md0, or /dev/mapper/crypt above it. The members of
+    the array are /dev/mapper/one and /dev/mapper/two."""
+    with disk_host(0) as host:
+        members = " ".join(host.map_disk(name, disk) for name, disk in zip(("one", "two"), DISKS))
+        host.shell(f"mdadm --create /dev/md0 --run --level=1 --raid-devices=2 --assume-clean {members}")
+        if pv != "/dev/md0":
+            host.shell("dmsetup create crypt --table '0 260096 linear /dev/md0 2048'")
+        host.shell(f"vgcreate -q vg {pv} {DISKS[2]}")
+        host.change("setup --volume-group vg --pool-size 0")
+        host.until(f"grep -rx {pv} /var/lib/lvmd/disks/vg")
+        host.shell(f"{STOP}; udevadm settle; dmsetup remove --retry crypt; mdadm --stop /dev/md0")
+        yield host
+
+
+def test_a_stopped_array_below_another_device_is_not_given_up() -> None:
+    """[P-DISK-6]"""
+    with stopped_array("/dev/mapper/crypt") as host:
+        host.refuses("disk remove /dev/mapper/crypt --yes", FAILED, "may still be on")
+        for member in ("one", "two"):
+            host.refuses(f"disk replace /dev/mapper/crypt /dev/mapper/{member} --force --yes", FAILED, "does not run")
+
+
+def test_a_stopped_array_whose_members_hang_is_not_given_up() -> None:
+    """[P-DISK-6]"""
+    with stopped_array("/dev/md0") as host:
+        host.shell("dmsetup suspend one && dmsetup suspend two")
+        assert "may still be on" in host.ctl("disk remove /dev/md0 --yes", FAILED).errors
+
+
 def test_a_replacement_interrupts_a_scrub_and_outlives_both_old_disks() -> None:
     """[P-COND-8, P-DISK-12]"""
     with disk_host(2, _MIRROR) as host:

@@ -60,7 +60,7 @@ TEST_CASE("an array whose disks are attached is not given up [P-DISK-6]", "[admi
     host.stopped_arrays["md0"] = {"/dev/a"};
     CHECK(is_refused(remove_pv(host, "md0", "/dev/c"), "may still be on /dev/a"));
     CHECK(remove_pv(host, "md0", "/dev/c", /*force=*/true));
-    host.stopped_arrays["md0"] = {"/dev/c"};
+    host.stopped_arrays["md0"] = {"/dev/a", "/dev/c"};
     CHECK(is_refused(remove_pv(host, "md0", "/dev/c", /*force=*/true), "does not run"));
     host.stopped_arrays["md0"].clear();
     CHECK(std::ranges::any_of(remove_pv(host, "md0", "/dev/c").value(), [](const Step& step) {
