@@ -173,10 +173,11 @@ class ClaimPlanner {
     plan_.is_released = ends_.link == nullptr || is_destroyed(*ends_.source);
     if (plan_.is_released) return;
     const bool is_named = ends_.is_named(ends_.source);
-    // If a person has returned to the old copy, the move must never remove it.
-    const bool is_used_again =
-        (is_named && ends_.has_claim) || ends_.of_source.state == MoveState::kUnsealed;
-    if (is_used_again) {
+    // If a person has returned to the old copy, the move must never remove it. A source also loses
+    // its seal without a person, if the move was cancelled before its copy was accepted.
+    const bool is_unsealed_by_force =
+        ends_.of_source.state == MoveState::kUnsealed && ends_.link->action != MoveAction::kUnseal;
+    if ((is_named && ends_.has_claim) || is_unsealed_by_force) {
       if (move_.is_being_deleted) unlink();
       return;
     }

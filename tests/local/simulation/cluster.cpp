@@ -140,7 +140,10 @@ const char* check_end(const Cluster& state) {
   for (std::size_t i = 0; i < state.objects.count; ++i) {
     const ClaimObjects& objects = state.objects.claims[i];
     const ClaimVolumes& own = state.volumes[i];
-    if (!are_nodes_healthy(state, own) || state.may_leave_copies || own.is_forced) continue;
+    if (!are_nodes_healthy(state, own) || state.may_leave_copies) continue;
+    if (objects.volume.handle == End::kTarget && own.source.exists && !own.has_returned_to_source)
+      return "4: the old copy is left behind although nobody has returned to it";
+    if (own.is_forced) continue;
     if (own.source.exists && own.target.exists) return "4: a copy is left behind";
     const Volume& used = objects.volume.handle == End::kSource ? own.source : own.target;
     const bool is_destroyed = !own.source.exists && !own.target.exists;

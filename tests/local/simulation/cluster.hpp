@@ -28,6 +28,7 @@ struct ClaimVolumes {
 
   // What the invariants need to know of the past.
   bool is_forced = false;
+  bool has_returned_to_source = false;
   bool has_written_on_target = false;
   // After an order, the node of the other copy has had all data of this one.
   bool may_lose_source = false;

@@ -54,7 +54,7 @@ bool accept(Cluster& state, int i) {
 bool return_to_source(Cluster& state, int i) {
   ClaimVolumes& own = state.volumes[i];
   if (state.is_source_down || !own.source.is_sealed || !own.source.force_unseal()) return false;
-  own.is_forced = true;
+  own.is_forced = own.has_returned_to_source = true;
   own.source.snapshots = 0;
   return true;
 }

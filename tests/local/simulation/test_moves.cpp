@@ -114,6 +114,14 @@ TEST_CASE("a cancelled move waits for the acceptance of the only copy [C-MOVE-4]
   CHECK(story.advises(Remedy::kDestroySource));
 }
 
+TEST_CASE("the move keeps naming an old copy that its own cancellation has unsealed [C-MOVE-5]") {
+  Story story;
+  story.until_phase(MovePhase::kSynced).then("the source node dies").then("the move is cancelled");
+  story.settle().then("the person accepts the copy").settle().then("the VolumeMove is deleted");
+  CHECK(story.then("the source node returns").settle().move().exists);
+  CHECK(story.advises(Remedy::kDestroySource));
+}
+
 TEST_CASE("a copy that is lost once it is filled does not retire its source [C-MOVE-3]") {
   Story story;
   story.until_phase(MovePhase::kSwitching)
