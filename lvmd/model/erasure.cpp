@@ -63,9 +63,11 @@ std::string replacement_name(std::uint64_t seqno) {
   return fmt::format("{}{:011x}{}", kErasurePrefix, seqno, kReplacementSuffix);
 }
 
-bool has_reserved_name(const LogicalVolume& lv) {
-  return is_removed(lv) || (is_reserved(lv.name) && lv.name.back() == kReplacementSuffix);
+bool is_replacement(const LogicalVolume& lv) {
+  return is_reserved(lv.name) && lv.name.back() == kReplacementSuffix;
 }
+
+bool has_reserved_name(const LogicalVolume& lv) { return is_removed(lv) || is_replacement(lv); }
 
 Status check_erase_is_zero(const ClassCatalog& catalog, std::string_view volume_group) {
   for (const DeviceClass& device_class : catalog.device_classes)

@@ -40,6 +40,7 @@ enum class ErasureKind : char { kZero = '0', kDiscard = 'd', kFreeSpace = 'f' };
 // Returns the name of the LV that a revert builds to replace a volume [P-REVERT-3]. It has the same
 // reserved prefix, but is not erased. `seqno` is that of the volume group before the revert.
 [[nodiscard]] std::string replacement_name(std::uint64_t seqno);
+[[nodiscard]] bool is_replacement(const LogicalVolume& lv);
 // True for a removed LV, and for a replacement. Clients see neither.
 [[nodiscard]] bool has_reserved_name(const LogicalVolume& lv);
 

@@ -7,6 +7,8 @@
 
 #include "lib/base/log.hpp"
 #include "lib/base/reason.hpp"
+#include "lvmd/model/erasure.hpp"
+#include "lvmd/model/tags.hpp"
 
 namespace lvmd::volumes {
 
@@ -36,6 +38,25 @@ Result<std::shared_ptr<const model::VolumeGroup>> group_in(
     return std::unexpected(std::move(error));
   }
   return std::shared_ptr<const model::VolumeGroup>{state, &*state->group};
+}
+
+// A revert removes the volume before it renames the replacement, and then always completes. Clients
+// must not take the volume for lost meanwhile, so the replacement already gets its name here
+// [P-REVERT-3].
+void name_replacement(const model::VolumeGroup& before, model::VolumeGroup& group) {
+  auto& volumes = group.logical_volumes;
+  for (model::LogicalVolume& replacement : volumes) {
+    if (!model::is_replacement(replacement)) continue;
+    const auto replaced = std::ranges::find_if(before.logical_volumes, [&](const auto& lv) {
+      return lv.writable && !model::has_reserved_name(lv) && group.find(lv.name) == nullptr &&
+             model::lineage_of(lv) == model::lineage_of(replacement);
+    });
+    if (replaced == before.logical_volumes.end()) continue;
+    replacement.name = replaced->name;
+    replacement.path = replaced->path;
+    std::ranges::sort(volumes, {}, &model::LogicalVolume::name);
+    return;
+  }
 }
 
 }  // namespace
@@ -78,6 +99,7 @@ void ReadModel::apply(model::VgState state, bool from_observer) {
 }
 
 void ReadModel::remember(Slot& slot, model::VolumeGroup& group) {
+  if (slot.state != nullptr && slot.state->group) name_replacement(*slot.state->group, group);
   if (group.copies.damaged)
     slot.damaged_copies = *group.copies.damaged;
   else

@@ -105,7 +105,7 @@ class ReadModel {
   };
 
   void apply(model::VgState state, bool from_observer);
-  // Saves the optional results in `group` to `slot`, and fills in missing ones from `slot`.
+  // Saves the optional results in `group` to `slot`, and fills in from `slot` what `group` lacks.
   static void remember(Slot& slot, model::VolumeGroup& group);
 
   mutable std::mutex mutex_;

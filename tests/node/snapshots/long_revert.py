@@ -175,6 +175,18 @@ def test_a_pool_above_the_threshold_of_lvm(host: DiskHost) -> None:
         host.restart()
 
 
+@pytest.mark.parametrize("device_class", ["thin", "small"])
+def test_clients_never_miss_the_volume(host: DiskHost, device_class: str) -> None:
+    """[P-REVERT-3] Also if the old content is erased."""
+    host.ctl(f"create watched 4Mi --class {device_class}")
+    host.ctl("snapshot watched earlier")
+    host.run_slowly("""(lvmctl revert watched earlier --yes; echo $? >/root/code) & revert=$!
+        while kill -0 $revert; do lvmctl describe watched 2>&1 >/dev/null; done >/root/missed""")
+    host.ctl("remove earlier --yes")
+    host.ctl("remove watched --yes")
+    assert host.shell("cat /root/code /root/missed") == "0"
+
+
 def test_a_kill_at_any_step_leaves_the_old_content_or_the_new(host: DiskHost) -> None:
     """[P-REVERT-3]"""
     host.ctl("create killed 8Mi --class thin")

@@ -104,6 +104,11 @@ class DiskHost(AttributesHost):
         self.restart()
         self.until("test -z \"$(find /var/lib/lvmd/intents/vg -type f ! -name '.*')\"")
 
+    def run_slowly(self, command: str) -> None:
+        """Runs the command while the worker pauses at each of LVM's locks, so that lvmd observes the
+        state after each LVM command."""
+        self._trace("-e trace=flock -e inject=flock:delay_enter=300ms", command)
+
     def _trace(self, options: str, command: str) -> None:
         self.shell("worker=$(cat /run/lvmd/vg.lock); "
                    f"strace -qq -o /root/trace -e trace=ioctl {options} -p $worker & tracer=$!; "

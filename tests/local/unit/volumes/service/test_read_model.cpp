@@ -1,7 +1,10 @@
+#include <algorithm>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "lvmd/model/erasure.hpp"
+#include "lvmd/model/tags.hpp"
 #include "lvmd/volumes/service/read_model.hpp"
 #include "tests/local/unit/volumes/service/sample_node.hpp"
 #include "tests/support/catch_runner/catch.hpp"
@@ -183,4 +186,31 @@ TEST_CASE(
   model.apply_from_worker(missing_state("vg0", 40));
   CHECK_FALSE(model.group("vg0"));
   CHECK(model.check_available("vg0"));
+}
+
+TEST_CASE("a volume does not disappear while a revert replaces it [P-REVERT-3]", "[server]") {
+  const auto thin = [](const std::string& name, const std::string& id, bool is_writable) {
+    auto lv = sample_volume(name, model::LvRole::kThin, "pool0");
+    lv.id = id;
+    lv.writable = is_writable;
+    if (id != "first") lv.tags = {model::private_tag(model::kLineageKey, "first")};
+    return lv;
+  };
+  const auto snapshot = thin("before", "snapshot", false);
+  const auto replacement = thin(model::replacement_name(7), "second", true);
+  const std::string name = GENERATE("app", "web");
+  ReadModel model{{"vg0"}};
+  std::int64_t time = 0;
+  const auto apply = [&](std::vector<model::LogicalVolume> volumes) {
+    std::ranges::sort(volumes, {}, &model::LogicalVolume::name);
+    model.apply(sample_state("vg0", ++time, 5, std::move(volumes)));
+    const auto* const lv = (*model.group("vg0"))->find(name);
+    return lv == nullptr ? "missing" : lv->id + " at " + lv->path;
+  };
+  CHECK(apply({snapshot, thin(name, "first", true)}) == "first at /dev/vg0/" + name);
+  CHECK(apply({snapshot, thin(name, "first", true), replacement}) == "first at /dev/vg0/" + name);
+  CHECK(apply({snapshot, replacement}) == "second at /dev/vg0/" + name);
+  CHECK(apply({replacement}) == "second at /dev/vg0/" + name);
+  CHECK(apply({thin(name, "second", true)}) == "second at /dev/vg0/" + name);
+  CHECK(apply({}) == "missing");
 }
