@@ -7,6 +7,7 @@
 #include "lib/base/log.hpp"
 #include "lvmd/model/capacity/available.hpp"
 #include "lvmd/model/condition.hpp"
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/membership.hpp"
 #include "lvmd/model/tags.hpp"
 #include "lvmd/transfers/record/record.hpp"
@@ -67,10 +68,13 @@ std::optional<std::chrono::seconds> idle_limit(const model::VolumeGroup& group,
   if (const auto move = model::find_value(lv.tags, model::kRoundKey);
       move && !lv.writable && model::check_complete(group)) {
     // The snapshot of an incomplete target stays, because it may have the only consistent data,
-    // even after the target has been reverted.
-    if (const model::LogicalVolume* const target = group.find(model::source_of(lv));
-        target != nullptr && model::restore_begun(target->tags) == move)
-      return std::nullopt;
+    // even after the target has been reverted. If a crash has interrupted that revert, the target
+    // still has the name of a replacement.
+    const auto is_target = [&, name = model::source_of(lv)](const model::LogicalVolume& other) {
+      return (other.name == name || model::is_replacement(other)) &&
+             model::restore_begun(other.tags) == move;
+    };
+    if (std::ranges::any_of(group.logical_volumes, is_target)) return std::nullopt;
     const model::LogicalVolume* const origin = group.find(lv.origin);
     const bool is_usable_as_base = origin != nullptr && origin->size == lv.size;
     if (!is_usable_as_base) return kSweepInterval;

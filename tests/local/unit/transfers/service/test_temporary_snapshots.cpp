@@ -1,5 +1,6 @@
 #include <chrono>
 
+#include "lvmd/model/erasure.hpp"
 #include "lvmd/model/tags.hpp"
 #include "lvmd/transfers/service/temporary_snapshots.hpp"
 #include "tests/local/unit/volumes/worker/sample_group.hpp"
@@ -60,6 +61,11 @@ TEST_CASE("the snapshot of a target stays until the target is complete [P-MOVE-1
     CHECK(is_removed());
   }
   SECTION("after a revert") {
+    lv.origin.clear();
+    CHECK(is_removed());
+  }
+  SECTION("during a revert that a crash has interrupted") {
+    origin.name = model::replacement_name(7);
     lv.origin.clear();
     CHECK(is_removed());
   }
