@@ -144,6 +144,18 @@ def test_a_request_is_attempted_once_and_only_in_time(host: DiskHost) -> None:
     assert mark(host, "once") == "newer"
 
 
+@pytest.mark.parametrize("device_class", ["thin", "small"])
+def test_clients_never_miss_the_volume(host: DiskHost, device_class: str) -> None:
+    """[P-REVERT-3] Also if the old content is erased."""
+    host.ctl(f"create watched 4Mi --class {device_class}")
+    host.ctl("snapshot watched earlier")
+    host.run_slowly("""(lvmctl revert watched earlier --yes; echo $? >/root/code) & revert=$!
+        while kill -0 $revert; do lvmctl describe watched 2>&1 >/dev/null; done >/root/missed""")
+    host.ctl("remove earlier --yes")
+    host.ctl("remove watched --yes")
+    assert host.shell("cat /root/code /root/missed") == "0"
+
+
 def test_a_revert_frees_a_full_pool(host: DiskHost) -> None:
     """[P-REVERT-1, P-ERASE-1] The pool is also at its overprovision ratio."""
     host.ctl("create runaway 32Mi --class small")
@@ -173,18 +185,6 @@ def test_a_pool_above_the_threshold_of_lvm(host: DiskHost) -> None:
     finally:
         host.shell("cp /root/lvmlocal.conf /etc/lvm; lvremove -qfy vg/filler")
         host.restart()
-
-
-@pytest.mark.parametrize("device_class", ["thin", "small"])
-def test_clients_never_miss_the_volume(host: DiskHost, device_class: str) -> None:
-    """[P-REVERT-3] Also if the old content is erased."""
-    host.ctl(f"create watched 4Mi --class {device_class}")
-    host.ctl("snapshot watched earlier")
-    host.run_slowly("""(lvmctl revert watched earlier --yes; echo $? >/root/code) & revert=$!
-        while kill -0 $revert; do lvmctl describe watched 2>&1 >/dev/null; done >/root/missed""")
-    host.ctl("remove earlier --yes")
-    host.ctl("remove watched --yes")
-    assert host.shell("cat /root/code /root/missed") == "0"
 
 
 def test_a_kill_at_any_step_leaves_the_old_content_or_the_new(host: DiskHost) -> None:
