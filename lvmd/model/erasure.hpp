@@ -40,8 +40,9 @@ enum class ErasureKind : char { kZero = '0', kDiscard = 'd', kFreeSpace = 'f' };
 // Returns the name of the LV that a revert builds to replace a volume [P-REVERT-3]. It has the same
 // reserved prefix, but is not erased. `seqno` is that of the volume group before the revert.
 [[nodiscard]] std::string replacement_name(std::uint64_t seqno);
+// True for an LV with such a name.
 [[nodiscard]] bool is_replacement(const LogicalVolume& lv);
-// True for a removed LV, and for a replacement. Clients see neither.
+// True for a removed LV, and for a replacement. Clients never see these names.
 [[nodiscard]] bool has_reserved_name(const LogicalVolume& lv);
 
 // Returns FailedPrecondition if a thick class of the volume group does not have `erase: zero`.
