@@ -229,8 +229,9 @@ TEST_CASE("health and metrics report degraded and out-of-sync RAID volumes [P-HE
   CHECK(served.becomes(Health::kServing, 1s));
   CHECK(group_metric("degraded_volumes") == 1.0);
   CHECK(shell("lvmd health").output.contains("twice"));
-  // As the message says.
-  must("lvmctl disk reattach --yes " + served.group().device(1));
+  const std::string remedy = "lvchange --rebuild " + served.group().device(1) + " vg_damage/";
+  CHECK(served.says(remedy + "LV", kNoticed));
+  must(remedy + "twice --yes");
   CHECK(served.is_silent_of("degraded", kNoticed));
   CHECK(group_metric("degraded_volumes") == 0.0);
 }
