@@ -61,6 +61,6 @@ class LettingGo(Case):
         self.wait_for_event(volume, uid, "CreateFailed")
         volume.change(size="2Ti")
         self.wait_for(volume, "the new size is refused", lambda found: (
-            found["status"].get("observedGeneration") == found["metadata"]["generation"]
+            found.get("status", {}).get("observedGeneration") == found["metadata"]["generation"]
             and found["status"].get("code") == 8))
         self.assertEqual([event["reason"] for event in volume.events(uid)], ["CreateFailed"])

@@ -135,9 +135,9 @@ class ClaimCase(Case):
     def revert_result(self, claim: Claim) -> tuple[str, str]:
         """Waits for the condition Reverted of the last request. Returns its status and reason."""
         requested = claim.logical_volume()["metadata"]["annotations"]["lvmd.io/revert-requested-at"]
-        self.eventually(f"the request of {requested} has a result",
-                        lambda: claim.logical_volume()["status"].get("revertRequestedAt") == requested,
-                        self.shown(claim))
+        self.eventually(f"the request of {requested} has a result", lambda: (
+            claim.logical_volume().get("status", {}).get("revertRequestedAt") == requested),
+            self.shown(claim))
         result = claim.condition("Reverted")
         return result["status"], result["reason"]
 
