@@ -82,6 +82,8 @@ std::size_t UdevBacklog::size() {
   return events_.size();
 }
 
+std::size_t UdevBacklog::limit() const { return now_() < no_burst_until_ ? 0 : kBurstEvents; }
+
 void UdevBacklog::forget_events() {
   update();
   events_.clear();
@@ -100,16 +102,19 @@ bool UdevBacklog::has_pending_removal(const model::LogicalVolume& lv) {
 
 void UdevBacklog::update() {
   const devmapper::BlockEvents received = receive_();
+  const auto now = now_();
   for (const devmapper::BlockEvent& event : received.events) {
     if (!event.is_device_mapper()) continue;
     const Number number{event.major, event.minor};
     if (!event.handled) {
+      if (events_.empty()) working_since_ = now;
       events_.emplace(number, event.seqnum);
       if (event.action == "remove") removals_[number] = event.seqnum;
       continue;
     }
     // udev handles the events of a device in their order.
     events_.erase(events_.lower_bound({number, 0}), events_.upper_bound({number, event.seqnum}));
+    if (!events_.empty() && now - working_since_ >= kBurstTime) no_burst_until_ = now + kBurstTime;
     const auto removal = removals_.find(number);
     if (removal == removals_.end() || event.seqnum < removal->second) continue;
     removals_.erase(removal);

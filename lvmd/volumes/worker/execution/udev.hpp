@@ -72,6 +72,9 @@ class UdevBacklog {
   static constexpr std::size_t kMaxEvents = 10'000;
   // For this long after a loss, udevd may appear idle because it has not received the events yet.
   static constexpr std::chrono::milliseconds kDeliveryDelay{50};
+  // This allows a short burst of changes, which udev handles within seconds.
+  static constexpr std::size_t kBurstEvents = 16;
+  static constexpr std::chrono::seconds kBurstTime{10};
 
   // `receive` returns the events that the kernel and udev have sent since its last call.
   explicit UdevBacklog(std::function<devmapper::BlockEvents()> receive,
@@ -83,6 +86,10 @@ class UdevBacklog {
 
   // Returns the number of known events, of all volume groups, that udev has not handled.
   [[nodiscard]] std::size_t size();
+  // Returns the size() at which a change may begin: kBurstEvents, or 0 for kBurstTime after udev
+  // has worked for kBurstTime without a pause. systemd starts units only when it has no event to
+  // handle, so it needs such pauses (docs/internals/adr/0036).
+  [[nodiscard]] std::size_t limit() const;
   // Resets size() to 0, for example because udevd is stopped.
   void forget_events();
 
@@ -105,6 +112,9 @@ class UdevBacklog {
   std::function<Clock::time_point()> now_;
   Clock::time_point unknown_since_;
   Clock::time_point unknown_until_;
+  // Since this time, events_ has not been empty.
+  Clock::time_point working_since_;
+  Clock::time_point no_burst_until_;
   std::set<std::pair<Number, std::uint64_t>> events_;
   // The sequence number of each device's last remove event, if udev has not handled it.
   std::map<Number, std::uint64_t> removals_;

@@ -34,8 +34,6 @@ constexpr auto kNoProgress = 3s;
 // After this timeout, the health status reports the step (P-HEALTH-7).
 constexpr auto kUdevTimeout = 10s;
 constexpr auto kPause = 2ms;
-// This allows a short burst of changes, which udev handles within seconds.
-constexpr std::size_t kMaxBacklog = 16;
 
 // Also returns true for a dangling symlink.
 bool is_present(const std::filesystem::path& path) {
@@ -112,12 +110,12 @@ void remove_links(const model::LogicalVolume& removed, LvmExecutor& executor) {
 void limit_backlog(std::string_view volume, LvmExecutor& executor) {
   UdevBacklog& backlog = executor.udev_backlog();
   std::size_t size = backlog.size();
-  if (size <= kMaxBacklog) return;
+  if (size <= backlog.limit()) return;
   const auto step =
       executor.report_step("wait for udev to catch up before changing", volume, kUdevTimeout);
   const auto begin = Clock::now();
   auto handled_at = begin;
-  while (size > kMaxBacklog) {
+  while (size > backlog.limit()) {
     std::this_thread::sleep_for(kPause);
     const auto now = Clock::now();
     const std::size_t size_now = backlog.size();

@@ -36,7 +36,7 @@ void remove_links(const VolumeLinks& links, const model::DeviceState& removed);
 // deletes them again when it handles the remove event. See await_removals().
 void remove_links(const model::LogicalVolume& removed, LvmExecutor& executor);
 
-// Delays a change of `volume` while udev has more than 16 pending device-mapper events, so that
+// Delays a change of `volume` while udev has more pending events than UdevBacklog::limit(), so that
 // udev and systemd can keep up. Gives up after 15 s, or after 3 s without progress.
 void limit_backlog(std::string_view volume, LvmExecutor& executor);
 

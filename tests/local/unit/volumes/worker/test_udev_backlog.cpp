@@ -189,3 +189,35 @@ TEST_CASE("the backlog drops lost events and those before udevd stopped") {
   fixture.lose();
   CHECK(backlog.size() == 0);
 }
+
+TEST_CASE("changes wait for an idle udev after it has worked without a pause") {
+  const bool pauses = GENERATE(false, true);
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  auto pending = fixture.send("change", 5);
+  backlog.update();
+  for (auto left = UdevBacklog::kBurstTime; left > 0s; --left) {
+    CHECK(backlog.limit() == UdevBacklog::kBurstEvents);
+    fixture.now += 1s;
+    if (pauses) fixture.handle(5, pending);
+    const auto earlier = std::exchange(pending, fixture.send("change", 5));
+    if (!pauses) fixture.handle(5, earlier);
+    CHECK(backlog.size() == 1);
+  }
+  fixture.handle(5, pending);
+  CHECK(backlog.size() == 0);
+  CHECK(backlog.limit() == (pauses ? UdevBacklog::kBurstEvents : 0));
+  fixture.now += UdevBacklog::kBurstTime;
+  CHECK(backlog.limit() == UdevBacklog::kBurstEvents);
+}
+
+TEST_CASE("a stopped udevd does not make each change wait") {
+  UdevBacklogFixture fixture;
+  UdevBacklog backlog = fixture.backlog();
+  for (std::size_t size = 1; size < 4; ++size) {
+    fixture.send("change", 5);
+    CHECK(backlog.size() == size);
+    CHECK(backlog.limit() == UdevBacklog::kBurstEvents);
+    fixture.now += UdevBacklog::kBurstTime;
+  }
+}
