@@ -69,7 +69,9 @@ def test_the_playbook_installs_and_then_upgrades_one_node_at_a_time(
                 in re.findall(r"(\S+) +: ok=\d+ +changed=(\d+) +unreachable=(\d+) +failed=(\d+)", done.stdout)}
 
     # The previous version would mirror with LVM, which the present one does not convert by itself.
-    assert play(lvmd_version=PREVIOUS, lvmd_mirror=False, lvmd_serial=2) == {"node-a": (3, 0), "node-b": (3, 0)}
+    # The second disk stays empty, so that the upgrade can add it as the mirror.
+    assert play(lvmd_version=PREVIOUS, lvmd_disks=_DISKS[:1], lvmd_mirror=False,
+                lvmd_serial=2) == {"node-a": (3, 0), "node-b": (3, 0)}
     for node in nodes:
         shell(node, _VOLUME)
 
