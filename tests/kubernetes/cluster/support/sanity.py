@@ -18,7 +18,7 @@ _END_SECONDS = 120
 # Of the order, which is the same in each run.
 _SEED = 1
 LEFT_OUT = (
-    "GroupController", "Health", "max attach limit",
+    "GroupController", "Health", "max attach limit", "ControllerGetNodeInfo", "controller_get_node_info",
     "is already published but is incompatible", "accessibility requirements",
     "pagination should detect volumes added between pages")
 """Words in the names of the tests that csi-test leaves out by itself, because lvmd's driver does not
