@@ -47,3 +47,23 @@ def test_a_mount_during_a_scan_forgets_the_lost_writes_of_the_last_mount(host: H
     host.until("lvmctl list | grep writes-lost")
     host.ctl("mount slow-mount", before=begin_scan("slow-mount"))
     host.shell(f"test ! -e {record}")
+
+
+def test_events_of_other_devices_do_not_block_changes(host: Host) -> None:
+    """udev never becomes idle, because each event of a device causes a further one (ADR 36)."""
+    host.fill("beside-events")
+    host.shell("""
+        echo 'echo change >/sys/block/$1/uevent; sleep 1; echo >>/run/handled' >/run/again.sh
+        echo 'ENV{DM_NAME}=="foreign", TEST=="/run/handled", RUN+="/bin/sh /run/again.sh %k"' \
+          >/run/udev/rules.d/99-again.rules
+        dmsetup create foreign --table '0 8 zero'
+        udevadm control --reload
+        touch /run/handled
+        udevadm trigger --action=change --name-match=/dev/mapper/foreign
+    """)
+    try:
+        host.until("test $(wc -l </run/handled) -gt 12")
+        host.ctl("resize beside-events 200Mi")
+        assert "wait for udev to catch up" not in host.shell("journalctl --unit lvmd --output cat")
+    finally:
+        host.shell("rm /run/udev/rules.d/99-again.rules; udevadm control --reload")

@@ -82,7 +82,9 @@ std::size_t UdevBacklog::size() {
   return events_.size();
 }
 
-std::size_t UdevBacklog::limit() const { return now_() < no_burst_until_ ? 0 : kBurstEvents; }
+std::size_t UdevBacklog::limit(Clock::duration waited) const {
+  return now_() < no_burst_until_ && waited < kIdleTimeout ? 0 : kBurstEvents;
+}
 
 void UdevBacklog::forget_events() {
   update();

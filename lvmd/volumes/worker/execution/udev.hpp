@@ -75,6 +75,9 @@ class UdevBacklog {
   // This allows a short burst of changes, which udev handles within seconds.
   static constexpr std::size_t kBurstEvents = 16;
   static constexpr std::chrono::seconds kBurstTime{10};
+  // The events of other devices can keep udev busy for ever, so a change waits only this long for
+  // it to become idle.
+  static constexpr std::chrono::seconds kIdleTimeout{3};
 
   // `receive` returns the events that the kernel and udev have sent since its last call.
   explicit UdevBacklog(std::function<devmapper::BlockEvents()> receive,
@@ -88,8 +91,9 @@ class UdevBacklog {
   [[nodiscard]] std::size_t size();
   // Returns the size() at which a change may begin: kBurstEvents, or 0 for kBurstTime after udev
   // has worked for kBurstTime without a pause. systemd starts units only when it has no event to
-  // handle, so it needs such pauses (docs/internals/adr/0036).
-  [[nodiscard]] std::size_t limit() const;
+  // handle, so it needs such pauses (docs/internals/adr/0036). For a change that has `waited` for
+  // kIdleTimeout, it is always kBurstEvents.
+  [[nodiscard]] std::size_t limit(Clock::duration waited = {}) const;
   // Resets size() to 0, for example because udevd is stopped.
   void forget_events();
 

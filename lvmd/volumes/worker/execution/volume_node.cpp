@@ -115,7 +115,7 @@ void limit_backlog(std::string_view volume, LvmExecutor& executor) {
       executor.report_step("wait for udev to catch up before changing", volume, kUdevTimeout);
   const auto begin = Clock::now();
   auto handled_at = begin;
-  while (size > backlog.limit()) {
+  while (size > backlog.limit(Clock::now() - begin)) {
     std::this_thread::sleep_for(kPause);
     const auto now = Clock::now();
     const std::size_t size_now = backlog.size();

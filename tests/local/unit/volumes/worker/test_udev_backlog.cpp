@@ -207,6 +207,7 @@ TEST_CASE("changes wait for an idle udev after it has worked without a pause") {
   fixture.handle(5, pending);
   CHECK(backlog.size() == 0);
   CHECK(backlog.limit() == (pauses ? UdevBacklog::kBurstEvents : 0));
+  CHECK(backlog.limit(UdevBacklog::kIdleTimeout) == UdevBacklog::kBurstEvents);
   fixture.now += UdevBacklog::kBurstTime;
   CHECK(backlog.limit() == UdevBacklog::kBurstEvents);
 }
