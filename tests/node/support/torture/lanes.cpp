@@ -75,7 +75,7 @@ class Lane {
     return answered && final;
   }
 
-  bool ask_until_final(const Operation& operation, int caller, Connection& connection) {
+  bool ask_until_final(Operation operation, int caller, Connection& connection) {
     std::optional<Clock::time_point> until;
     auto pause = kFirstPause;
     for (int attempt = 0;; ++attempt) {
@@ -93,8 +93,11 @@ class Lane {
       record(operation, std::move(answer));
       if (outcome.is_final()) return true;
       // While there are faults no request has to end.
-      if (!until && std::filesystem::exists(options_.stop_file))
+      if (!until && std::filesystem::exists(options_.stop_file)) {
         until = Clock::now() + options_.patience;
+        // On a busy host, no answer arrives within a short deadline.
+        operation.deadline_ms = kUsualDeadlineMs;
+      }
       if (until && Clock::now() + pause > *until) return false;
       std::this_thread::sleep_for(pause);
       pause = std::min(2 * pause, kLongestPause);

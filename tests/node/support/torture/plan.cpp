@@ -21,7 +21,7 @@ std::map<int, std::vector<Operation>> read_plan(const std::string& path) {
         .size = entry.value("size", std::int64_t{0}),
         .tags = entry.value("tags", std::vector<std::string>{}),
         .callers = entry.value("callers", 1),
-        .deadline_ms = entry.value("deadline_ms", 30'000),
+        .deadline_ms = entry.value("deadline_ms", kUsualDeadlineMs),
         .device = entry.value("device", ""),
         .birth = entry.value("birth", ""),
         .sequence = entry.value("sequence", std::int64_t{0}),

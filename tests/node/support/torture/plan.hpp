@@ -8,6 +8,9 @@
 
 namespace lvmd::torture {
 
+// The deadline of a call, unless the plan sets a shorter one.
+inline constexpr int kUsualDeadlineMs = 30'000;
+
 struct Operation {
   int lane = 0;
   int number = 0;
